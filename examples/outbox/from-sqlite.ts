@@ -17,11 +17,11 @@ async function copy(file: string, select: string, insert: string): Promise<void>
   console.log(`${file}: ${rows.length} rows of ${select}`);
 }
 
-await copy("orders.db", "id, customer, total FROM orders", "orders VALUES ($1, $2, $3)");
+await copy("orders.db", "id, customer, total FROM orders", "orders (id, customer, total) VALUES ($1, $2, $3)");
 await copy(
   "orders.db",
   "id, payload, created_at / 1000.0, error FROM outbox",
   "outbox (id, payload, created_at, error) VALUES ($1, $2, to_timestamp($3), $4)",
 );
-await copy("invoices.db", "order_id, total FROM invoices", "invoices VALUES ($1, $2)");
+await copy("invoices.db", "order_id, total FROM invoices", "invoices (order_id, total) VALUES ($1, $2)");
 await pool.end();

@@ -6,8 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@danube-messaging/client";
 import { brokers, token } from "./config.ts";
 import { logError, runService, waitForDatabase } from "./lifecycle.ts";
-import { readStatus, saveOrder } from "./outbox.ts";
-import { checkTable, isBadData } from "./postgres.ts";
+import { checkDatabase, readStatus, saveOrder } from "./outbox.ts";
 import { relay } from "./relay.ts";
 import { readInput } from "./request.ts";
 
@@ -19,8 +18,6 @@ let hasReachedDatabase = false;
 void runService(danube, async (stopping) => {
   const server = createServer(async (request, response) => {
     const { status, body } = await respond(request).catch((error): Reply => {
-      // Repeating the request cannot help if the database rejects the order itself, as for a NUL character.
-      if (isBadData(error)) return { status: 400 };
       logError("the database failed", error);
       return { status: 503 };
     });
@@ -30,7 +27,7 @@ void runService(danube, async (stopping) => {
   });
   server.listen(Number(PORT), () => console.log("accepting orders"));
 
-  await waitForDatabase(() => checkTable("orders"), stopping);
+  await waitForDatabase(checkDatabase, stopping);
   hasReachedDatabase = !stopping.aborted;
   await relay(danube, stopping);
   await Promise.race([new Promise((resolve) => server.close(resolve)), sleep(15_000)]);
@@ -38,12 +35,18 @@ void runService(danube, async (stopping) => {
 
 type Reply = { status: number; body?: string };
 
+const replies = {
+  stored: { status: 202 },
+  conflict: { status: 409, body: "a different order has this ID\n" },
+  invalid: { status: 400, body: "the database does not accept this order's values\n" },
+};
+
 /** The caller can safely repeat a request that fails. */
 async function respond(request: IncomingMessage): Promise<Reply> {
   if (request.method === "POST") {
     const input = await readInput(request).catch(() => 400);
     if (typeof input === "number") return { status: input };
-    return (await saveOrder(input)) ? { status: 202 } : { status: 409, body: "a different order has this ID\n" };
+    return replies[await saveOrder(input)];
   }
   if (!["GET", "HEAD", "OPTIONS"].includes(request.method ?? "")) {
     return { status: 405 };

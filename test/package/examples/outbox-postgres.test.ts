@@ -11,11 +11,21 @@ import { type Postgres, startPostgres } from "../../support/postgres.ts";
 
 const patience = { timeout: 90_000, interval: 200 };
 
+const addDigest = readFileSync("examples/outbox/add-digest.sql", "utf8");
+
 async function startDatabase(sqlFile = "examples/outbox/tables.sql") {
   const postgres = await startPostgres();
   onTestFinished(async () => await postgres[Symbol.asyncDispose]());
   await postgres.query(readFileSync(sqlFile, "utf8"));
   return postgres;
+}
+
+/** Adds a required column to each empty table. It comes before `total`, which an insert by position would miss. */
+function addColumns(postgres: Postgres): Promise<unknown> {
+  const column = "noted_at TIMESTAMPTZ NOT NULL DEFAULT now()";
+  return postgres.query(`ALTER TABLE outbox ADD ${column};
+    ALTER TABLE orders DROP total, ADD ${column}, ADD total NUMERIC;
+    ALTER TABLE invoices DROP total, ADD ${column}, ADD total NUMERIC`);
 }
 
 /** Creates the role `shop`, which has only table grants, and returns its URL. */
@@ -131,6 +141,60 @@ test("a replica is ready once it may write to its tables, and stays ready in an 
   expect(await probes()).toEqual([200, 200, 200, 200]);
 });
 
+test("a publisher is not ready until its tables are migrated, and the earlier release still writes to them", async () => {
+  const { postgres, start } = await setUp("test/stored/databases/outbox.sql");
+  await postgres.query("ALTER TABLE outbox RENAME sends TO attempts");
+  const publisher = await start("publisher");
+  await publisher.prints('column "digest" of relation "orders" does not exist');
+  expect([await publisher.post("a"), ...(await publisher.probes())]).toEqual([503, 200, 503]);
+
+  await postgres.query(addDigest);
+  await postgres.query("INSERT INTO orders VALUES ('earlier', 'c', 1)");
+  await publisher.prints('column "sends" of relation "outbox" does not exist');
+  await postgres.query("ALTER TABLE outbox RENAME attempts TO sends");
+  await expect.poll(publisher.probes, patience).toEqual([200, 200]);
+  const { post } = publisher;
+  expect([await post("earlier"), await post("a"), await post("a", { note: "other" })]).toEqual([202, 202, 409]);
+});
+
+test("only an order's own values get 400, and every other database error is logged", async () => {
+  const { postgres, start } = await setUp();
+  const publisher = await start("publisher");
+  const trigger = (body: string) => `CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN ${body}; END$$;
+    CREATE TRIGGER fail BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION fail()`;
+  async function postAfter(change: string): Promise<number> {
+    await postgres.query(`DROP SCHEMA public CASCADE; CREATE SCHEMA public;
+      ${readFileSync("examples/outbox/tables.sql", "utf8")} ${change}`);
+    publisher.output = "";
+    return publisher.post("a", { customer: "ada", total: 100 });
+  }
+
+  for (const change of [
+    "ALTER TABLE orders ALTER customer TYPE VARCHAR(2)",
+    "ALTER TABLE orders ALTER total TYPE NUMERIC(2)",
+    "ALTER TABLE orders ADD CHECK (total < 100)",
+    "CREATE TABLE customers (id TEXT PRIMARY KEY); ALTER TABLE orders ADD FOREIGN KEY (customer) REFERENCES customers",
+    trigger("RAISE 'too much' USING TABLE = 'orders', COLUMN = 'total'"),
+  ]) {
+    expect(await postAfter(change), change).toBe(400);
+    expect(publisher.output).not.toContain("the database failed");
+  }
+
+  for (const [code, change] of [
+    ["23502", "ALTER TABLE orders ADD region TEXT NOT NULL"],
+    ["23502", "ALTER TABLE outbox ADD customer TEXT NOT NULL"],
+    ["23514", "ALTER TABLE orders ADD region TEXT, ADD CHECK (total = 0 OR region IS NOT NULL)"],
+    ["23514", "ALTER TABLE orders ADD CHECK (false)"],
+    ["23505", "INSERT INTO outbox (position, id, payload, error) VALUES (1, 'restored', '{}', 'failed')"],
+    ["22001", "ALTER TABLE orders ALTER digest TYPE VARCHAR(2)"],
+    ["22003", "CREATE SEQUENCE numbers START 40000; ALTER TABLE orders ADD number SMALLINT DEFAULT nextval('numbers')"],
+    ["P0001", trigger("RAISE 'the audit log is full'")],
+  ] as const) {
+    expect(await postAfter(change), change).toBe(503);
+    await publisher.prints(`the database failed: [${code}]`);
+  }
+});
+
 test("without the standby, at most ten commits wait, and no attempt counts as stored", async () => {
   const { postgres, env, start } = await setUp();
   await using standby = await postgres.startStandby();
@@ -195,8 +259,9 @@ test("relays share one window and one limit, and probe with the new and the long
   expect([...concurrent.join("")].sort().join("")).toBe("abcde");
 });
 
-test("from-sqlite.ts carries the stored SQLite tables over, and can be repeated", async () => {
+test("from-sqlite.ts carries the stored SQLite tables over to tables with added columns, and can be repeated", async () => {
   const { postgres, env, expectStoredOrders } = await setUp();
+  await addColumns(postgres);
   using folder = mkdtempDisposableSync(join(tmpdir(), "danube-outbox-"));
   cpSync("test/stored/databases/outbox-orders.db", join(folder.path, "orders.db"));
   cpSync("test/stored/databases/outbox-invoices.db", join(folder.path, "invoices.db"));
@@ -208,7 +273,11 @@ test("from-sqlite.ts carries the stored SQLite tables over, and can be repeated"
   await expectStoredOrders(["unconfirmed", "sent", "waiting", "a-nul"]);
 });
 
-test.for(["outbox.sql", "outbox-digests.sql"])("the programs continue with the stored tables of %s", async (file) => {
-  const { expectStoredOrders } = await setUp(`test/stored/databases/${file}`);
+test.for(["outbox.sql", "outbox-digests.sql"])("the programs continue with the migrated tables of %s", async (file) => {
+  const { postgres, expectStoredOrders } = await setUp(`test/stored/databases/${file}`);
+  const digests = () => postgres.query("SELECT id, to_json(orders) ->> 'digest' AS digest FROM orders ORDER BY id");
+  const before = await digests();
+  await postgres.query(addDigest);
+  expect(await digests()).toEqual(before);
   await expectStoredOrders(["unconfirmed", "sent", "waiting"]);
 });

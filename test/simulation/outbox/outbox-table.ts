@@ -9,6 +9,7 @@ export function outboxOn(database: DatabaseSync, now: () => number): typeof real
     id TEXT PRIMARY KEY, payload TEXT, created_at INT, sent_at INT, sends INT DEFAULT 0, error TEXT)`);
   const query = async (sql: string, ...values: (string | number)[]) => database.prepare(sql).all(...values) as never[];
   return {
+    async checkDatabase() {},
     async saveOrder(order) {
       await query(
         "INSERT INTO outbox (id, payload, created_at) VALUES (?, ?, ?)",
@@ -16,7 +17,7 @@ export function outboxOn(database: DatabaseSync, now: () => number): typeof real
         JSON.stringify(order),
         now(),
       );
-      return true;
+      return "stored";
     },
     takeDue: ({ window, limit, intervalMs, sentBefore = Number.POSITIVE_INFINITY }) =>
       query(
