@@ -143,6 +143,25 @@ test("a repeated order is billed once, and a different order with its ID becomes
   ]);
 });
 
+test("the consumer and the replay work with added columns", async () => {
+  const { broker, env, start } = await setUp("node");
+  await (await start("deploy")).result;
+  const [, { statusOf }] = await Promise.all([start("consumer"), start("publisher")]);
+  using database = new DatabaseSync(env.DATABASE_FILE, { timeout: 5_000 });
+  for (const table of ["invoices", "dead_letters", "dead_letter_details"]) {
+    database.exec(`ALTER TABLE ${table} ADD region TEXT NOT NULL DEFAULT 'north'`);
+  }
+  for (const total of [1, -1]) {
+    const body = JSON.stringify({ id: `o${total}`, customer: "ada", total });
+    expect(await statusOf("/orders", { method: "POST", body })).toBe(202);
+  }
+  await broker.acknowledged("/store/orders", "billing", timeoutMs);
+  expect(database.prepare("SELECT order_id, region FROM invoices").all()).toMatchObject([
+    { order_id: "o1", region: "north" },
+  ]);
+  expect((await (await start("replay")).result).stderr).toMatch(/o-1\.\w+ failed again.*first reason: .*CHECK/);
+});
+
 test("a consumer takes no orders while its table has other columns", async () => {
   const { broker, env, start } = await setUp("node");
   await (await start("deploy")).result;
@@ -152,7 +171,7 @@ test("a consumer takes no orders while its table has other columns", async () =>
   const [{ statusOf, stderr }, stopped] = await Promise.all([start("consumer", "stderr"), start("consumer", "stderr")]);
   stopped.child.kill("SIGTERM");
   expect((await stopped.result).code).toBe(0);
-  expect(stderr()).toMatch(/waiting for the database: .*has 2 columns/);
+  expect(stderr()).toMatch(/waiting for the database: .*has no column named key/);
   expect([await statusOf("/ready"), await statusOf("/live")]).toEqual([503, 200]);
 
   database.exec("DROP TABLE invoices");
