@@ -125,9 +125,7 @@ export class BacklogEstimate {
     }
     // Between distant samples, the subscription may have caught up and fallen behind again.
     const mayHaveCaughtUp = previousGrowth < 2 * smallBacklog || (hasReceived && time - this.#sampledAt > gaugeDelayMs);
-    // A loss before the first acknowledgement leaves the gauge at 0 for good, even while a backlog is shrinking.
-    const isGaugeStuck = sample.lag === 0 && undelivered(sample) < undelivered(previous);
-    if (mayHaveCaughtUp || isGaugeStuck || meaningfulLag(previous) === undefined) {
+    if (mayHaveCaughtUp || meaningfulLag(previous) === undefined) {
       this.#behindSince = time;
     }
     this.hasReceived ||= hasReceived;
