@@ -4,14 +4,20 @@
 
 import { setBounded } from "../../lib/bounded-collections.ts";
 import type { Epoch } from "../../protocol/subscription-epochs.ts";
-import { type AckProgress, type Delivery, offsetOf } from "../delivery.ts";
+import { type AckProgress, type Delivery, type DeliverySource, offsetOf } from "../delivery.ts";
+
+type Names = Pick<DeliverySource, "topic" | "subscription">;
 
 interface Close extends Omit<AckProgress, "pendingOffsets"> {
   /** Includes those of earlier closes, until they are redelivered. */
   readonly pendingOffsets: Map<number, true>;
   /** Whether nothing has yet shown that the cursor stayed where this close left it. */
   mayBeRewound: boolean;
+  readonly isStillOpen: IsStillOpen;
 }
+
+/** Whether another consumer of the subscription has been open ever since a close, which rules out a seek. */
+export type IsStillOpen = () => boolean;
 
 /** Matches the largest delivery window. Offsets accumulate if other processes handle their messages. */
 const maxPendingOffsets = 10_000;
@@ -29,7 +35,7 @@ export class ConfirmedAcks {
     closes.set(epoch, clusters.set(cluster, this.#partitions));
   }
 
-  record(progress: AckProgress): void {
+  record(progress: AckProgress, isStillOpen: IsStillOpen): void {
     const previous = this.#partitions.get(progress.partition);
     const pendingOffsets = previous?.pendingOffsets ?? new Map<number, true>();
     for (const offset of progress.pendingOffsets) {
@@ -42,6 +48,7 @@ export class ConfirmedAcks {
       publishTime: Math.max((previous ?? progress).publishTime, progress.publishTime),
       pendingOffsets,
       mayBeRewound: progress.isConfirmed,
+      isStillOpen,
     });
   }
 
@@ -70,6 +77,18 @@ export class ConfirmedAcks {
 
   /** Whether only a seek explains that a handled message of this partition has returned. */
   mayBeRewound(partition: number | undefined): boolean {
-    return this.#partitions.get(partition)?.mayBeRewound === true;
+    const close = this.#partitions.get(partition);
+    return close?.mayBeRewound === true && !close.isStillOpen();
   }
+}
+
+/** Watches those of a client's `open` consumers that have the same subscription, without keeping them in memory. */
+export function watchReplicas(open: Iterable<{ readonly options: Names }>, own: Names): IsStillOpen {
+  const isReplica = (options: Names) =>
+    options !== own && options.topic === own.topic && options.subscription === own.subscription;
+  return isAnyIn.bind(undefined, open, new WeakSet(Array.from(open, ({ options }) => options).filter(isReplica)));
+}
+
+function isAnyIn(open: Iterable<{ readonly options: Names }>, replicas: WeakSet<Names>): boolean {
+  return [...open].some(({ options }) => replicas.has(options));
 }

@@ -5,6 +5,7 @@ import { attribute } from "../../wire/attributes.ts";
 import { readRecipient } from "../../wire/replay-recipient.ts";
 import type { AckProgress, Delivery, DeliverySource } from "../delivery.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
+import type { IsStillOpen } from "./confirmed-acks.ts";
 import { HandledIds } from "./handled-ids.ts";
 
 /** An unhandled message, and the subscription that is handling it. */
@@ -185,8 +186,8 @@ export class DuplicateFilter {
   }
 
   /** Remembers which messages of a closed partition consumer only a seek can bring back. */
-  recordClose(progress: AckProgress): void {
-    this.#handledIds.confirmedAcks?.record(progress);
+  recordClose(progress: AckProgress, isStillOpen: IsStillOpen): void {
+    this.#handledIds.confirmedAcks?.record(progress, isStillOpen);
   }
 
   /** Call this if a stream breaks. A restart or a move then explains repeated messages, and a seek does not. */
