@@ -33,7 +33,10 @@ test.each([
   const listener = { onDelivery: (delivery: { attempts: number }) => (delivery.attempts = attempts) };
   const detector = { dispatch: "reliable" } as DispatchDetector;
   const ledger = new Ledger({ ...names, partition: undefined }, { ...listener, acknowledge: () => true }, detector);
-  ledger.receive({ msgId: { topicOffset: 4 }, attributes: {}, publishTime: 1 } as never, 1);
+  ledger.receive(
+    { msgId: { topicOffset: 4, producerId: 1n }, attributes: {}, publishTime: 1, requestId: 0 } as never,
+    1,
+  );
   ledger.markHandled([...ledger.unacked.values()][0] as never);
   expect(ledger.ackProgress(true)?.pendingOffsets).toEqual(pendingOffsets);
 });
