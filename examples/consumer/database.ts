@@ -11,7 +11,7 @@ const database = new DatabaseSync(process.argv[2] ?? "events.db");
 database.exec("PRAGMA busy_timeout = 5000");
 database.exec("CREATE TABLE IF NOT EXISTS events (id TEXT PRIMARY KEY, at TEXT, text TEXT)");
 // A redelivered message has the same ID, so the insert is idempotent. Another subscription needs its own table.
-const insert = database.prepare("INSERT INTO events VALUES (?, ?, ?) ON CONFLICT (id) DO NOTHING");
+const insert = database.prepare("INSERT INTO events (id, at, text) VALUES (?, ?, ?) ON CONFLICT (id) DO NOTHING");
 
 const danube = connect(process.env["DANUBE_URL"] ?? "http://127.0.0.1:6650");
 try {

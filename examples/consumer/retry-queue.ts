@@ -27,7 +27,9 @@ database.exec(`
   CREATE TABLE IF NOT EXISTS retries (id TEXT PRIMARY KEY, key TEXT, bytes BLOB, failures INTEGER, due INTEGER);
   CREATE INDEX IF NOT EXISTS retries_due ON retries (due);
 `);
-const upsert = database.prepare("INSERT OR REPLACE INTO retries VALUES (?, ?, ?, ?, ?)");
+const upsert = database.prepare(
+  "INSERT OR REPLACE INTO retries (id, key, bytes, failures, due) VALUES (?, ?, ?, ?, ?)",
+);
 const selectDue = database.prepare("SELECT * FROM retries WHERE due <= ? ORDER BY due LIMIT 50");
 const remove = database.prepare("DELETE FROM retries WHERE id = ?");
 
