@@ -8,29 +8,12 @@ import { errorText } from "../lib/user-callbacks.ts";
 import { copySubscriptions, listPartitions, type WithOwner } from "../protocol/copy-subscriptions.ts";
 import { optionalTimeoutMs } from "../protocol/optional-query.ts";
 import { withoutWitnesses } from "../protocol/witness-name.ts";
-import type { TopicSummary } from "./admin.ts";
+import type { TopicGrowth, TopicSummary } from "./admin.ts";
 import { isLegacyBroker } from "./broker-version.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode } from "./errors.ts";
 import { listSubscriptionNames, topicPropagationMs } from "./find-topics.ts";
 import { type OwnedPartition, resolveOwners } from "./owners.ts";
-
-/** A subscription that may be missing from added partitions. */
-interface CopyFailure {
-  /** `undefined` if the subscriptions could not be listed. */
-  readonly subscription: string | undefined;
-  readonly reason: string;
-}
-
-/** The result of adding partitions to an existing topic. */
-export interface TopicGrowth {
-  readonly topic: string;
-  /** Number of partitions before the call. */
-  readonly from: number;
-  readonly failures: readonly CopyFailure[];
-}
-
-export type GrowthListener = (growth: TopicGrowth) => void;
 
 export function describeCopyFailures({ topic, failures }: TopicGrowth): string[] {
   const fix = `before publishing, restart the consumers or run \`${createCommand(topic)}\``;
@@ -74,7 +57,7 @@ export async function copyToAddedPartitions(
   topic: string,
   names: readonly string[],
   added: ReadonlySet<string>,
-): Promise<CopyFailure[]> {
+): Promise<TopicGrowth["failures"]> {
   let subscriptions: string[] | undefined;
   try {
     const existing = names.filter((name) => !added.has(name)).map((name) => ({ topic: name }));

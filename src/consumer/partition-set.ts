@@ -9,7 +9,7 @@ import { withDetails } from "../lib/error-details.ts";
 import type { KeyedLock } from "../lib/keyed-lock.ts";
 import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
-import type { Producers } from "../producer/create-producer.ts";
+import type { ProducerOptions } from "../producer/options.ts";
 import { createWithIntent } from "../producer/setup/intents.ts";
 import { prefetchOwners } from "../producer/setup/prefetch.ts";
 import type { DispatchState } from "../protocol/dispatch.ts";
@@ -45,7 +45,7 @@ type CreateOptions = NonNullable<ResolvedSubscribeOptions["create"]>;
 
 /** The consumers' view of the subscription. */
 interface PartitionSetHost {
-  readonly context: { cluster: Cluster; producers: Producers; lock: KeyedLock };
+  readonly context: { cluster: Cluster; createTopic(options: ProducerOptions): Promise<void>; lock: KeyedLock };
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
   readonly dispatch: DispatchState;
@@ -200,7 +200,7 @@ export class PartitionSet {
 
   /** Resolves with the topic's partition layout once the topic exists. */
   async #waitForTopic(signal: AbortSignal): Promise<TopicLayout> {
-    const { cluster, producers } = this.#host.context;
+    const { cluster, createTopic } = this.#host.context;
     const { topic, subscription, create, createTimeoutMs } = this.#host.options;
     // A replay has no "create" option, and a new dead-letter topic would have nothing to replay.
     const hint =
@@ -241,7 +241,7 @@ export class PartitionSet {
         const { intent, ...wanted } = { ...(isOpening ? create : this.#asLastSeen(create)), topic };
         const options = { ...wanted, signal, createTimeoutMs: Math.ceil(createTimeoutFraction * createTimeoutMs) };
         await this.#limitCreations(signal, () =>
-          intent ? createWithIntent(cluster, { ...wanted, intent }, signal) : producers.createTopic(options),
+          intent ? createWithIntent(cluster, { ...wanted, intent }, signal) : createTopic(options),
         );
         this.#recreation?.abort();
         this.#recreation = undefined;

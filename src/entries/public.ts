@@ -3,6 +3,7 @@
 // biome-ignore-start assist/source/organizeImports: grouped by audience
 // For applications.
 export { DanubeError, isDanubeError } from "../errors.ts";
+export { defineTopic } from "../client/define-topic.ts";
 export { lazyProducer } from "../client/lazy-producer.ts";
 export { registerSchema } from "../client/register-schema.ts";
 export { replayDeadLetters } from "../client/replay-dead-letters.ts";
@@ -64,6 +65,7 @@ export type { BinaryData } from "../schema/primitives.ts";
 export type { MessageId, Payload } from "../producer/message.ts";
 export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOptions } from "../producer/options.ts";
 export type { Producer, ProducerStatus, SubscriptionBacklog } from "../producer/types.ts";
+export type { TopicConsumerOptions, TopicDefinition, TopicOptions, TopicSubscription } from "../client/define-topic.ts";
 export type { LazyProducer } from "../client/lazy-producer.ts";
 export type { RegisterSchemaOptions } from "../client/register-schema.ts";
 export type { ReplayDeadLettersOptions, ReplayDeadLettersResult } from "../client/replay-dead-letters.ts";

@@ -2,12 +2,17 @@
 import {
   type ConnectOptions,
   connect,
+  type Danube,
   DanubeError,
+  defineTopic,
   json,
+  lazyProducer,
   type Producer,
+  type Schema,
   type SendOptions,
+  type TopicDefinition,
 } from "@danube-messaging/client";
-import { connectAdmin } from "@danube-messaging/client/admin";
+import { type Admin, connectAdmin, deployTopic } from "@danube-messaging/client/admin";
 import { avro } from "@danube-messaging/client/avro";
 import { connect as onWorkers } from "@danube-messaging/client/edge";
 import { connect as onWorkersWithAll } from "@danube-messaging/client/edge/full";
@@ -38,6 +43,51 @@ export class Orders {
   isLate(error: unknown): boolean {
     return error instanceof DanubeError && error.code === "TIMEOUT";
   }
+}
+
+/** The schema's input differs from its output. */
+export async function useDefinition(
+  danube: Danube,
+  admin: Admin,
+  schema: Schema<{ id: string }, Order>,
+): Promise<void> {
+  const subscriptions = [
+    { name: "billing", deadLetter: "/default/dead" },
+    { name: "mail", type: "exclusive" },
+  ] as const;
+  const stored = defineTopic({ topic: "/default/orders", schema, subscriptions });
+  const orders = defineTopic({
+    topic: "/default/orders",
+    schema,
+    subscriptions: [{ name: "billing" }, { name: "mail" }],
+  });
+  const annotated: TopicDefinition<{ id: string }, Order, "billing" | "mail"> = stored;
+  await deployTopic(danube, admin, annotated);
+
+  const { send } = await danube.createProducer({ ...orders.producer, name: "web", partitions: undefined });
+  await send({ id: "1" });
+  // @ts-expect-error: a producer takes the input
+  await send({ id: 1 });
+  // @ts-expect-error: so does a lazy one
+  await lazyProducer(danube, orders.producer).send({ id: 1 });
+
+  const billing = await danube.subscribe({
+    ...orders.consumers.billing,
+    deadLetter: ({ payload }) => payload.id.toFixed(),
+  });
+  await billing.run(({ payload }) => payload.id.toFixed());
+  const mail = await danube.subscribe(orders.consumers.mail);
+  // @ts-expect-error: a consumer receives the output
+  await mail.run(({ payload }) => payload.id.toUpperCase());
+  // @ts-expect-error: the name is misspelled
+  await danube.subscribe(orders.consumers.biling);
+
+  const raw = defineTopic({ topic: "/default/raw", subscriptions: [{ name: "s" }] });
+  await deployTopic(danube, admin, raw);
+  await (await danube.createProducer(raw.producer)).send("text");
+  await (await danube.subscribe(raw.consumers.s)).run(({ payload }) => payload.byteLength);
+  // @ts-expect-error: it has no subscriptions
+  await danube.subscribe(defineTopic({ topic: "/default/raw" }).consumers.s);
 }
 
 /** `api` stands for `@opentelemetry/api`, which is not installed here. */

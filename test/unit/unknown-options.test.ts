@@ -121,6 +121,8 @@ const otherRows: Row[] = [
     ["BackoffOptions", ({ brokers }) => connect({ brokers, backoff: bad() })],
     ["TlsOptions", ({ brokers }) => connect({ brokers, tls: bad() })],
   ]),
+  ["TopicOptions", () => main.defineTopic(bad({ topic }))],
+  ["TopicSubscription", () => main.defineTopic({ topic, subscriptions: [bad({ name: "s" })] })],
   ["ReliableOptions", () => main.reliable(bad())],
 
   ...[main.bytes, main.text, main.int64, main.double].map((create): Row => ["SchemaOptions", () => create("s", bad())]),
@@ -191,9 +193,10 @@ const exempt = {
     ],
   ],
   "data, such as a received message or the response of a token service": ["SendOptions.parent", "ExpiringToken"],
+  "results of defineTopic(), which createProducer() and subscribe() check": ["TopicDefinition", "TopicConsumerOptions"],
   "values that the client passes to the application's code": [
     ...["AcknowledgedMessage", "Danube", "RoutedMessage", "SentMessage", "TransportOptions"],
-    ...["InstrumentOptions", "Producer", "SpanOptions"],
+    ...["InstrumentOptions", "Producer", "SpanOptions", "TopicGrowth"],
   ],
 };
 

@@ -1,7 +1,6 @@
 import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
-import { createAdmin, servesAdminApi } from "../../admin/connect-admin.ts";
-import type { GrowthListener } from "../../admin/grow-topic.ts";
+import { connectAdmin, servesAdminApi } from "../../admin/connect-admin.ts";
 import {
   accessOptions,
   adminUrlOption,
@@ -38,10 +37,9 @@ export const adminOptions: typeof baseOptions & typeof adminUrlOption & typeof a
 export async function withAdmin<T>(
   values: Values<typeof adminOptions>,
   callback: (admin: Admin) => Promise<T>,
-  onGrowth?: GrowthListener,
 ): Promise<T> {
   const timeoutMs = parseInteger("timeout-ms", values["timeout-ms"], 1);
-  const admin = await withUsageErrors(() => createAdminClient(values, timeoutMs, onGrowth));
+  const admin = await withUsageErrors(() => createAdminClient(values, timeoutMs));
   try {
     return await withUsageErrors(() => callback(admin));
   } finally {
@@ -58,11 +56,7 @@ export function brokersServeAdminApi(values: Values<typeof adminOptions>): Promi
 }
 
 /** Creates an admin client. Flags take precedence over environment variables, which may point to another cluster. */
-function createAdminClient(
-  values: Values<typeof adminOptions>,
-  timeoutMs: number | undefined,
-  onGrowth: GrowthListener | undefined,
-): Admin {
+function createAdminClient(values: Values<typeof adminOptions>, timeoutMs: number | undefined): Admin {
   const envUrl = values.broker === undefined ? process.env["DANUBE_ADMIN_URL"] || undefined : undefined;
   const url = values.admin ?? envUrl;
   const brokers = url === undefined ? configuredBrokers(values) : undefined;
@@ -71,7 +65,7 @@ function createAdminClient(
     const urls = brokers ? resolveBrokerUrls(values, brokers, access).join() : (url ?? "127.0.0.1");
     // A broker with TLS may keep its admin port in plaintext. The TLS flags then describe only the client port.
     const tls = url !== undefined && arePlaintext([url]) ? undefined : access.tls;
-    return createAdmin({ url: urls, timeoutMs, ...access, tls }, onGrowth);
+    return connectAdmin({ url: urls, timeoutMs, ...access, tls });
   } catch (error) {
     const urlSource = brokers ? "--broker" : values.admin === undefined ? "DANUBE_ADMIN_URL" : "--admin";
     throw error instanceof TypeError ? new UsageError(toCliMessage(error, { url: urlSource })) : error;

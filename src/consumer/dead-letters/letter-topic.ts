@@ -1,9 +1,18 @@
+import { checkTopic } from "../../cluster/names/topic-name.ts";
+import { optionError } from "../../lib/error-details.ts";
 import type { Codec } from "../../schema/encode.ts";
 
 // Shared with `replayDeadLetters`, which the publish-only entry points export too. Import no consumer code here.
 
 /** The name of the subscription that retains dead letters. It must exist before the first dead letter is published. */
 export const deadLetterSubscription = "dead-letters";
+
+export function checkDeadLetterTopic(option: string, deadLetter: string, topic: string): void {
+  checkTopic(deadLetter);
+  if (deadLetter === topic) {
+    throw optionError(option, "must be different from the subscribed topic");
+  }
+}
 
 /** A pass-through codec that preserves a message's schema ID and version. */
 export function createPassThroughCodec(schemaId: bigint | undefined, version = 0): Codec<Uint8Array> {

@@ -15,6 +15,8 @@ import { runUnattended } from "./unattended-setup.ts";
 export interface TopicSetups {
   /** Sets up a producer. If that is interrupted after it has created the topic, finishes the topic in the background. */
   run(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined): Promise<TopicProducers>;
+  /** Like `run`, for a consumer that has found the topic missing. */
+  createTopic(options: ResolvedProducerOptions, hooks: SubscriptionHooks): Promise<void>;
   /**
    * Repeats an interrupted setup in the background, if it was waiting for the subscriptions of an existing topic. Each
    * request of a Worker would otherwise restart that wait, and none with a short limit could publish after a restart.
@@ -46,10 +48,8 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
 
   function completeTopic(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined, wasMissing = false) {
     const attempt: SetupAttempt = { previous: backgroundByTopic.get(options.topic), wasMissing, isTopicOnly: true };
-    // The cache still describes a topic that has gone missing.
-    const cache = wasMissing ? undefined : context.cache;
     return runUnattended(context, options, (scope, limited) =>
-      setUpProducer({ ...scope, cache }, limited, hooks, attempt).then(releaseTopicProducers),
+      setUpProducer({ ...context, ...scope }, limited, hooks, attempt).then(releaseTopicProducers),
     );
   }
 
@@ -63,16 +63,23 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
     }
   }
 
+  function run(options: ResolvedProducerOptions, hooks: SubscriptionHooks | undefined, attempt?: SetupAttempt) {
+    const result = setUpProducer(context, options, hooks, {
+      previous: backgroundByTopic.get(options.topic),
+      ...attempt,
+    });
+    waitUntil?.(result);
+    if (options.subscriptions?.length) {
+      const isUnfinished = (error: unknown) => isInterruption(error) && topicCreations.isUnfinished(options.topic);
+      keepOpenUntil(result.catch((error) => (isUnfinished(error) ? finishInBackground(options, hooks) : undefined)));
+    }
+    return result;
+  }
+
   return {
-    run(options, hooks) {
-      const result = setUpProducer(context, options, hooks, { previous: backgroundByTopic.get(options.topic) });
-      waitUntil?.(result);
-      if (options.subscriptions?.length) {
-        const isUnfinished = (error: unknown) => isInterruption(error) && topicCreations.isUnfinished(options.topic);
-        keepOpenUntil(result.catch((error) => (isUnfinished(error) ? finishInBackground(options, hooks) : undefined)));
-      }
-      return result;
-    },
+    run: (options, hooks) => run(options, hooks),
+    createTopic: (options, hooks) =>
+      run(options, hooks, { wasMissing: true, isTopicOnly: true }).then(releaseTopicProducers),
     continueWait(options, hooks, onReady) {
       const { topic, subscriptions } = options;
       if (subscriptions?.length && newTopics.has(topic) && !newTopics.wasMissing(topic)) {

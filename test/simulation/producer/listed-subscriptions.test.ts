@@ -1,4 +1,6 @@
 import { describe, expect } from "vitest";
+import type { SubscriptionType } from "../../../src/entries/main.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { denied, setUp, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -8,16 +10,16 @@ const options = { topic, subscriptions: [{ name: "billing" }, { name: "mail" }] 
 const messages = ["a", "b", "c", "d", "e", "f"];
 
 /** Creates a topic that has only the subscription `billing`. */
-async function existingTopic(sim: Simulation, partitions: number | undefined) {
-  const fixture = await setUp(sim, { generation: "0.15", brokers: 3 });
+async function existingTopic(sim: Simulation, partitions: number | undefined, broker?: BrokerOptions) {
+  const fixture = await setUp(sim, { generation: "0.15", brokers: 3, ...broker });
   await fixture.danube.createProducer({ topic, partitions, subscriptions: [{ name: "billing" }] });
   return fixture;
 }
 
 /** Returns what `mail` has retained for a consumer that starts now. */
-async function retained(sim: Simulation): Promise<string[]> {
+async function retained(sim: Simulation, type?: SubscriptionType, name?: string): Promise<string[]> {
   const received: string[] = [];
-  const mail = await sim.spawn().connect().subscribe({ topic, subscription: "mail" });
+  const mail = await sim.spawn().connect().subscribe({ topic, subscription: "mail", type, name });
   await mail.run((message) => void received.push(message.text()), { forMs: 2_000 });
   return received.sort();
 }
@@ -52,13 +54,69 @@ describe.each([undefined, 3])("a subscription that an existing topic lacks (part
     expect(await retained(sim)).toEqual(messages);
   });
 
-  scenario.each(["exclusive", "failover", "key-shared"] as const)("is only reported if it is %s", async (sim, type) => {
-    const { cluster } = await existingTopic(sim, partitions);
-    const before = cluster.calls("Subscribe");
+  scenario.each(["exclusive", "failover", "key-shared"] as const)(
+    "is only reported in a cluster if it is %s",
+    async (sim, type) => {
+      const { cluster } = await existingTopic(sim, partitions);
+      const before = cluster.calls("Subscribe");
+      const danube = sim.spawn().connect();
+      const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "mail", type }] });
+      await Promise.all(messages.map((text) => send(text)));
+      expect([warningsOf(danube), cluster.calls("Subscribe")]).toEqual([["SUBSCRIPTION_MISSING"], before]);
+    },
+  );
+});
+
+describe.each([undefined, 3])("on a standalone broker (partitions: %s)", (partitions) => {
+  const listing = (type: SubscriptionType) => ({ topic, subscriptions: [{ name: "mail", type }] });
+
+  scenario.each(["exclusive", "failover", "key-shared"] as const)("a missing %s one is created", async (sim, type) => {
+    await existingTopic(sim, partitions, { brokers: 1, faults: "0.15.1" });
     const danube = sim.spawn().connect();
-    const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "mail", type }] });
+    const { send } = await danube.createProducer(listing(type));
     await Promise.all(messages.map((text) => send(text)));
-    expect([warningsOf(danube), cluster.calls("Subscribe")]).toEqual([["SUBSCRIPTION_MISSING"], before]);
+    expect([await retained(sim, type), warningsOf(danube)]).toEqual([messages, []]);
+  });
+
+  scenario.each(["exclusive", "failover"] as const)(
+    "an offline, named %s consumer keeps its place",
+    async (sim, type) => {
+      const { cluster, danube } = await existingTopic(sim, partitions, { brokers: 1, faults: "0.15.1" });
+      await (await danube.subscribe({ topic, subscription: "mail", type, name: "mail-1" })).close();
+      const before = cluster.calls("Subscribe");
+      const { send } = await sim.spawn().connect().createProducer(listing(type));
+      await Promise.all(messages.map((text) => send(text)));
+      expect([cluster.calls("Subscribe") - before, await retained(sim, type, "mail-1")]).toEqual([0, messages]);
+    },
+  );
+
+  scenario("a refusal names deployTopic", async (sim) => {
+    const { cluster } = await existingTopic(sim, partitions, { brokers: 1 });
+    cluster.fault({ rpc: "Subscribe", ...denied, times: 100 });
+    const creating = sim.spawn().connect().createProducer(listing("exclusive"));
+    await expect(creating.then(({ send }) => send("a"))).rejects.toMatchObject({
+      code: "PERMISSION_DENIED",
+      message: expect.stringMatching(/subscription mail of .* deployTopic/),
+    });
+  });
+});
+
+describe("a broker that may have reloaded the topic gets no exclusive consumer", () => {
+  const consumer = { topic, subscription: "mail", type: "exclusive", name: "mail-1" } as const;
+
+  scenario.each<[string, BrokerOptions]>([
+    ["a cluster of one broker", { generation: "0.15", mode: "cluster" }],
+    ["a standalone Danube 0.19 without ManageTopic", { generation: "0.19" }],
+  ])("%s", async (sim, _, broker) => {
+    const { cluster, danube } = await existingTopic(sim, undefined, { ...broker, brokers: 1 });
+    await (await danube.subscribe(consumer)).close();
+    await cluster.restart(0);
+    await sim.sleep(5_000);
+    cluster.fault({ rpc: "ExplainConsumerStall", ...denied, times: 100 });
+    const app = sim.spawn();
+    await app.connect().createProducer({ topic, subscriptions: [{ name: "mail", type: "exclusive" }] });
+    expect(app.warnings().map(({ message }) => message)).toEqual([expect.stringContaining("deployTopic()")]);
+    await expect(danube.subscribe(consumer)).resolves.toBeDefined();
   });
 });
 

@@ -1,0 +1,80 @@
+import type { Danube } from "../client/danube.ts";
+import type { TopicConsumerOptions, TopicDefinition } from "../client/define-topic.ts";
+import { internalsOf } from "../client/internals.ts";
+import { registerSchema } from "../client/register-schema.ts";
+import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
+import { describe } from "../lib/check.ts";
+import { isPlainObject } from "../lib/cross-realm.ts";
+import { optionError } from "../lib/error-details.ts";
+import type { Admin } from "./admin.ts";
+import { checkAdmin } from "./check-admin.ts";
+import { applyPlan } from "./deployment/apply-plan.ts";
+import { inspectTopic, type TopicPlan } from "./deployment/inspect-topic.ts";
+
+/** The result of {@link deployTopic}, as human-readable lines. */
+export interface Deployment {
+  /** What the call has created. Empty if everything existed. */
+  changes: string[];
+  /** The subscriptions and partitions that the brokers have, but the definition does not. They are kept. */
+  differences: string[];
+}
+
+/**
+ * Creates whatever a definition needs and the brokers lack: the schema version, namespaces, dead-letter topics, the
+ * topic, its partitions, and its subscriptions with their failure policies. Run it from one job before the services
+ * start. It is idempotent, deletes nothing, and ignores the options `create` and `register`.
+ *
+ * Before it writes anything, it rejects with:
+ *
+ * - `DISPATCH_MISMATCH` if the topic has another dispatch mode, or a dead-letter topic is non-reliable.
+ * - `SCHEMA_MISMATCH` if the topic uses another subject.
+ * - `SCHEMA_INCOMPATIBLE` if the schema breaks its subject's compatibility, as in `registerSchema`.
+ * - `TOPIC_CONFLICT` if the topic exists without partitions, or if new partitions would lack a subscription that the
+ *   definition does not list.
+ *
+ * @example
+ * ```ts
+ * const orders = defineTopic({ topic: "/shop/orders", subscriptions: [{ name: "billing" }], create: false });
+ * const { changes, differences } = await deployTopic(danube, admin, orders);
+ * ```
+ */
+export async function deployTopic(
+  danube: Danube,
+  admin: Admin,
+  definition: TopicDefinition<never, unknown>,
+): Promise<Deployment> {
+  internalsOf(danube);
+  checkAdmin("admin", admin);
+  const { main, deadLetters } = plansOf(definition);
+  const clients = { danube, admin };
+  const inspections = await Promise.all([...deadLetters, main].map((plan) => inspectTopic(clients, plan)));
+
+  const changes: string[] = [];
+  const { schema } = main;
+  if (schema?.subject !== undefined) {
+    // The last check, because it writes if it passes.
+    const { version, isNewVersion } = await registerSchema(danube, schema);
+    changes.push(...(isNewVersion ? [`registered version ${version} of ${schema.subject}`] : []));
+  }
+  for (const inspection of inspections) {
+    changes.push(...(await applyPlan(clients, inspection)));
+  }
+  // Dead-letter topics may have further readers and any number of partitions.
+  return { changes, differences: inspections.at(-1)?.differences ?? [] };
+}
+
+function plansOf(definition: TopicDefinition<never, unknown>): { main: TopicPlan; deadLetters: TopicPlan[] } {
+  if (!isPlainObject(definition?.producer) || !isPlainObject(definition.consumers)) {
+    throw optionError("definition", `must be the result of defineTopic(); received ${describe(definition)}`);
+  }
+  const { topic, schema, partitions, dispatch } = definition.producer;
+  const consumers = Object.values(definition.consumers) as TopicConsumerOptions<unknown>[];
+  const subscriptions = consumers.map(({ subscription, type }) => ({ name: subscription, type }));
+  const deadLetterTopics = new Set(consumers.flatMap(({ deadLetter }) => deadLetter ?? []));
+  return {
+    main: { topic, schema, partitions, dispatch, subscriptions },
+    deadLetters: Array.from(deadLetterTopics, (topic) => {
+      return { topic, dispatch: "reliable", subscriptions: [{ name: deadLetterSubscription }] };
+    }),
+  };
+}

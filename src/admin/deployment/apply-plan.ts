@@ -1,0 +1,84 @@
+import { DanubeError } from "../../errors.ts";
+import type { Admin, FailurePolicy, TopicGrowth } from "../admin.ts";
+import { undefinedIf } from "../errors.ts";
+import { namespaceOf } from "../find-topics.ts";
+import { describeCopyFailures } from "../grow-topic.ts";
+import type { DeploymentClients, Inspection, TopicPlan } from "./inspect-topic.ts";
+
+/** With the brokers' own policy, a subscription stalls when a message is delivered six times. */
+const defaultPolicy: Partial<FailurePolicy> = { ackTimeoutMs: 600_000, maxRedeliveryCount: 1_000_000 };
+
+/** Creates what an inspected topic lacks. Returns a line for each change. */
+export async function applyPlan(clients: DeploymentClients, inspection: Inspection): Promise<string[]> {
+  const { admin } = clients;
+  const { plan, existing } = inspection;
+  const { topic, schema, partitions = 0 } = plan;
+  // A non-reliable topic stores nothing for a subscription.
+  const subscriptions = plan.dispatch === "reliable" ? plan.subscriptions : [];
+  const findMissing = async () => {
+    const exists = await Promise.all(subscriptions.map(({ name }) => admin.subscriptions.exists(topic, name)));
+    return subscriptions.filter((_, i) => !exists[i]).map(({ name }) => name);
+  };
+  const added = existing ? await findMissing() : subscriptions.map(({ name }) => name);
+
+  const changes: string[] = [];
+  if (!existing && (await admin.namespaces.create(namespaceOf(topic)))) {
+    changes.push(`created namespace ${namespaceOf(topic)}`);
+  }
+  let growth: TopicGrowth | undefined;
+  if (!existing || existing.partitions < partitions) {
+    const { dispatch, partitions } = plan;
+    await admin.topics.create(topic, { dispatch, partitions, grow: true, onGrowth: (result) => (growth = result) });
+    changes.push(existing ? `grew ${topic} to ${partitions} partitions` : `created ${topic}`);
+  }
+  await setMissingPolicies(admin, { ...plan, subscriptions });
+  await attach(clients, { ...plan, subscriptions });
+
+  const missing = await findMissing();
+  if (missing.length > 0) {
+    throw new DanubeError("UNAVAILABLE", `could not create subscription ${missing.join(", ")} of ${topic}; try again`);
+  }
+  checkGrowth(growth, plan);
+  changes.push(...added.map((name) => `created subscription ${name} of ${topic}`));
+  if (existing && !existing.subject && schema?.subject !== undefined) {
+    changes.push(`attached ${schema.subject} to ${topic}`);
+  }
+  return changes;
+}
+
+/** Brokers read a policy only when they create or load the subscription. Added partitions get that of the first. */
+async function setMissingPolicies(admin: Admin, { topic, subscriptions }: TopicPlan): Promise<void> {
+  const { failurePolicy, setFailurePolicy } = admin.subscriptions;
+  const { partitions } = await admin.topics.describe(topic);
+
+  async function setWhereMissing(subscription: string): Promise<void> {
+    const policies = await Promise.all(partitions.map((partition) => failurePolicy(partition.topic, subscription)));
+    for (const partition of partitions.filter((_, i) => !policies[i])) {
+      await setFailurePolicy(partition.topic, subscription, policies[0] ?? defaultPolicy);
+    }
+  }
+
+  for (const { name } of subscriptions) {
+    await setWhereMissing(name).catch(undefinedIf("UNSUPPORTED"));
+  }
+}
+
+/** A producer attaches its subject, and creates the missing subscriptions without disturbing running consumers. */
+async function attach({ danube, admin }: DeploymentClients, plan: TopicPlan): Promise<void> {
+  const { topic, schema, dispatch } = plan;
+  const subscriptions = plan.subscriptions.length > 0 ? plan.subscriptions : undefined;
+  const producer = await danube.createProducer<never>({ topic, schema, dispatch, subscriptions, admin, create: false });
+  await producer.close();
+}
+
+/** Rejects if the new partitions may lack an unlisted subscription. The listed ones have been created since. */
+function checkGrowth(growth: TopicGrowth | undefined, { subscriptions }: TopicPlan): void {
+  const isUnlisted = (name: string | undefined) => subscriptions.every((listed) => listed.name !== name);
+  const failures = growth?.failures.filter(({ subscription }) => isUnlisted(subscription)) ?? [];
+  if (growth && failures.length > 0) {
+    throw new DanubeError(
+      "UNAVAILABLE",
+      `${growth.topic}: ${describeCopyFailures({ ...growth, failures }).join("; ")}`,
+    );
+  }
+}

@@ -1,0 +1,77 @@
+import type { Danube } from "../../client/danube.ts";
+import { DanubeError } from "../../errors.ts";
+import type { ProducerSubscription } from "../../producer/options.ts";
+import type { Dispatch } from "../../protocol/dispatch.ts";
+import { withoutWitnesses } from "../../protocol/witness-name.ts";
+import type { Schema } from "../../schema/schema.ts";
+import type { Admin, TopicDescription } from "../admin.ts";
+import { undefinedIf } from "../errors.ts";
+
+export interface DeploymentClients {
+  readonly danube: Danube;
+  readonly admin: Admin;
+}
+
+/** A topic as it should be. */
+export interface TopicPlan {
+  readonly topic: string;
+  readonly schema?: Schema<never, unknown>;
+  readonly partitions?: number | undefined;
+  readonly dispatch: Dispatch;
+  readonly subscriptions: readonly ProducerSubscription[];
+}
+
+export interface Inspection {
+  readonly plan: TopicPlan;
+  /** `undefined` if the topic is missing. `partitions` is 0 if it is not partitioned. */
+  readonly existing: { readonly partitions: number; readonly subject: string | undefined } | undefined;
+  readonly differences: string[];
+}
+
+/** Compares a topic with its plan, and rejects if they conflict. Writes nothing. */
+export async function inspectTopic({ danube, admin }: DeploymentClients, plan: TopicPlan): Promise<Inspection> {
+  const { topic, dispatch, partitions: planned = 0, subscriptions } = plan;
+  const description = await admin.topics.describe(topic).catch(undefinedIf("TOPIC_NOT_FOUND", "NAMESPACE_NOT_FOUND"));
+  if (!description) {
+    return { plan, existing: undefined, differences: [] };
+  }
+  if (description.dispatch !== dispatch) {
+    const problem = `${topic} must be ${dispatch}, but is ${description.dispatch}, which cannot be changed`;
+    throw new DanubeError("DISPATCH_MISMATCH", `${problem}; use another name, or delete the topic`);
+  }
+  const partitions = countPartitions(description);
+  if (partitions === 0 && planned > 0) {
+    throw new DanubeError(
+      "TOPIC_CONFLICT",
+      `${topic} exists without partitions; omit "partitions", or use another name`,
+    );
+  }
+
+  const plannedSubject = plan.schema?.subject;
+  const subject = plannedSubject && (await danube.schemas.ofTopic(topic))?.subject;
+  if (subject && subject !== plannedSubject) {
+    throw new DanubeError("SCHEMA_MISMATCH", `${topic} uses the subject ${subject}, not ${plannedSubject}`);
+  }
+
+  const isListed = (name: string) => subscriptions.some((listed) => listed.name === name);
+  const unlisted = withoutWitnesses(description.subscriptions).filter((name) => !isListed(name));
+  if (partitions < planned && dispatch === "reliable" && unlisted.length > 0 && !(await canExtend(admin, topic))) {
+    const problem = `cannot add partitions to ${topic}, because ${unlisted.join(", ")} would miss their messages`;
+    throw new DanubeError("TOPIC_CONFLICT", `${problem}; list each subscription in the definition, or delete it`);
+  }
+
+  const differences = unlisted.map((name) => `${topic} has the unlisted subscription ${name}`);
+  if (partitions > planned) {
+    differences.push(`${topic} has ${partitions} partitions, and the definition ${planned || "none"}`);
+  }
+  return { plan, existing: { partitions, subject }, differences };
+}
+
+function countPartitions({ topic, partitions }: TopicDescription): number {
+  return partitions[0]?.topic === topic ? 0 : partitions.length;
+}
+
+/** Extending a subscription of an unknown type needs a seek. It came in Danube 0.17, as did this read-only call. */
+async function canExtend(admin: Admin, topic: string): Promise<boolean> {
+  return (await admin.topics.timeRange(topic).catch(undefinedIf("UNSUPPORTED"))) !== undefined;
+}

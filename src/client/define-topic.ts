@@ -1,0 +1,122 @@
+import { checkDeadLetterTopic } from "../consumer/dead-letters/letter-topic.ts";
+import { checkBoolean, checkOptions } from "../lib/check.ts";
+import { optionError } from "../lib/error-details.ts";
+import type { Payload } from "../producer/message.ts";
+import { type ProducerSubscription, resolveProducerOptions } from "../producer/options.ts";
+import { checkDispatch, type Dispatch } from "../protocol/dispatch.ts";
+import type { SubscriptionType } from "../protocol/subscription-type.ts";
+import { defaultSchema } from "../schema/primitives.ts";
+import type { PayloadDecoder, Schema } from "../schema/schema.ts";
+
+/** Options for {@link defineTopic}: the settings on which all producers and consumers of a topic must agree. */
+export interface TopicOptions<In = Payload, Out = Uint8Array, Name extends string = string> {
+  /** The topic name, in the form `"/namespace/topic"`. */
+  topic: string;
+  /** The schema of producers and consumers. Without one, payloads are bytes or strings. */
+  schema?: Schema<In, Out> | undefined;
+  /** Number of partitions. Default: a new topic is not partitioned. */
+  partitions?: number | undefined;
+  /** The dispatch mode. Default: `"reliable"`. */
+  dispatch?: Dispatch | undefined;
+  /** One entry for each service that consumes the topic. */
+  subscriptions?: readonly TopicSubscription<Name>[] | undefined;
+  /**
+   * Whether the first producer or consumer creates the topic and all its subscriptions. Set it to `false` if
+   * `deployTopic` does. Default: `true`.
+   */
+  create?: boolean | undefined;
+}
+
+/** An entry of {@link TopicOptions.subscriptions}. */
+export interface TopicSubscription<Name extends string = string> extends ProducerSubscription {
+  /** The subscription name, which is also the key in {@link TopicDefinition.consumers}. */
+  name: Name;
+  /** The topic that receives the messages that this subscription cannot handle. */
+  deadLetter?: string | undefined;
+}
+
+/** The result of {@link defineTopic}. To add the options of one process, spread a member. */
+export interface TopicDefinition<In = Payload, Out = In, Name extends string = never> {
+  /** The options for `createProducer` and `lazyProducer`. */
+  readonly producer: {
+    readonly topic: string;
+    readonly schema: Schema<In, Out>;
+    readonly partitions?: number | undefined;
+    readonly dispatch: Dispatch;
+    readonly subscriptions?: readonly ProducerSubscription[] | undefined;
+    readonly create?: false | undefined;
+  };
+  /** The options for `subscribe`, by subscription name. */
+  readonly consumers: { readonly [N in Name]: TopicConsumerOptions<Out> };
+}
+
+/** A member of {@link TopicDefinition.consumers}. */
+export interface TopicConsumerOptions<T = Uint8Array> {
+  /** The topic name. */
+  readonly topic: string;
+  /** The subscription name. */
+  readonly subscription: string;
+  /** The subscription type. */
+  readonly type?: SubscriptionType | undefined;
+  /** The topic's schema. */
+  readonly schema?: PayloadDecoder<T> | undefined;
+  /** The dead-letter topic. */
+  readonly deadLetter?: string | undefined;
+  /** The settings with which a consumer creates a missing topic. */
+  readonly create?: Pick<TopicDefinition["producer"], "dispatch" | "partitions" | "subscriptions"> | undefined;
+}
+
+/**
+ * Derives the options of a topic's producers and consumers from one description. Performs no I/O.
+ *
+ * @throws `TypeError` if the options are invalid.
+ *
+ * @example
+ * ```ts
+ * const orders = defineTopic({ topic: "/default/orders", partitions: 3, subscriptions: [{ name: "billing" }] });
+ * const { send } = await danube.createProducer(orders.producer);
+ * const billing = await danube.subscribe(orders.consumers.billing);
+ * ```
+ */
+export function defineTopic<In = Payload, Out = Uint8Array, Name extends string = never>(
+  options: TopicOptions<In, Out, Name>,
+): TopicDefinition<In, Out, Name> {
+  const known = ["topic", "schema", "partitions", "dispatch", "subscriptions", "create"];
+  checkOptions("the options of defineTopic()", options, known);
+  const { topic, schema, partitions, dispatch = "reliable", subscriptions, create = true } = options;
+  checkBoolean("create", create);
+  checkDispatch(dispatch);
+  const listed = Array.isArray(subscriptions) ? subscriptions.map(withoutDeadLetter) : subscriptions;
+  // The timeouts are required, but not used.
+  resolveProducerOptions(
+    { topic, schema, partitions, subscriptions: listed },
+    { createTimeoutMs: 1, sendTimeoutMs: 1 },
+  );
+
+  // A non-reliable topic stores nothing for a subscription, so there is nothing to create in advance.
+  const settings = { dispatch, partitions, subscriptions: create && dispatch === "reliable" ? listed : undefined };
+  const consumers = (subscriptions ?? []).map(({ name, type, deadLetter }) => [
+    name,
+    { topic, subscription: name, type, schema, deadLetter, create: create ? settings : undefined },
+  ]);
+  return {
+    producer: { topic, schema: schema ?? (defaultSchema as never), ...settings, create: create && undefined },
+    consumers: Object.fromEntries(consumers),
+  };
+
+  /** Leaves an invalid entry to the producer's checks. */
+  function withoutDeadLetter(entry: TopicSubscription, i: number): ProducerSubscription {
+    if (typeof entry !== "object") {
+      return entry;
+    }
+    checkOptions(`"subscriptions[${i}]"`, entry, ["name", "type", "deadLetter"]);
+    const { deadLetter, ...subscription } = entry;
+    const name = `subscriptions[${i}].deadLetter`;
+    if (typeof deadLetter === "string") {
+      checkDeadLetterTopic(name, deadLetter, topic);
+    } else if (deadLetter !== undefined) {
+      throw optionError(name, "must be a topic name; pass a function to subscribe() instead");
+    }
+    return subscription;
+  }
+}

@@ -1,0 +1,193 @@
+import { describe, expect } from "vitest";
+import type { TopicOptions, TopicSubscription } from "../../../src/entries/main.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
+import { numberedTexts } from "../../support/collect.ts";
+import { denied, setUp } from "../fixture.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/shop/orders";
+const deadLetter = "/shop/dead-orders";
+const billing = { name: "billing", deadLetter };
+const mail: TopicSubscription = { name: "mail", type: "exclusive" };
+const all = numberedTexts(8);
+
+async function start(sim: Simulation, broker: BrokerOptions) {
+  const fixture = await setUp(sim, broker);
+  const { app, danube, admin } = fixture;
+  const { defineTopic, deployTopic, json } = app.modules;
+  const schemaOf = (required: string[] = [], subject = "orders-value") =>
+    json<string>(subject, { schema: { type: ["string", "object"], required }, register: false });
+
+  type Release = Partial<TopicOptions<string, string>>;
+  const define = (release: Release = {}) =>
+    defineTopic({ topic, schema: schemaOf(), partitions: 2, subscriptions: [billing], create: false, ...release });
+
+  return {
+    ...fixture,
+    schemaOf,
+    define,
+    deploy: (release?: Release) => deployTopic(danube, admin, define(release)),
+    async publish() {
+      await using producer = await danube.createProducer({ ...define().producer, partitions: undefined });
+      await Promise.all(all.map((text) => producer.send(text)));
+    },
+    async read(subscription: TopicSubscription) {
+      const texts: string[] = [];
+      const { consumers } = define({ subscriptions: [subscription] });
+      await using consumer = await danube.subscribe(consumers[subscription.name] ?? expect.unreachable());
+      await consumer.run(({ payload }) => void texts.push(payload), { forMs: 3_000 });
+      return texts.toSorted();
+    },
+  };
+}
+
+describe.each<[string, BrokerOptions]>([
+  ["a standalone 0.15", { generation: "0.15", faults: "0.15.1" }],
+  ["a cluster of 0.15", { generation: "0.15", faults: "0.15.1", brokers: 3 }],
+  ["a cluster of 0.19", { generation: "0.19", brokers: 3 }],
+])("on %s", (_, broker) => {
+  scenario("creates everything once", async (sim) => {
+    const { app, admin, danube, deploy, publish, read } = await start(sim, broker);
+    const release = { subscriptions: [billing, mail] };
+    expect(await deploy(release)).toEqual({
+      changes: [
+        "registered version 1 of orders-value",
+        "created namespace shop",
+        `created ${deadLetter}`,
+        `created subscription dead-letters of ${deadLetter}`,
+        `created ${topic}`,
+        `created subscription billing of ${topic}`,
+        `created subscription mail of ${topic}`,
+      ],
+      differences: [],
+    });
+    expect((await danube.schemas.ofTopic(topic))?.subject).toBe("orders-value");
+    expect(await admin.subscriptions.failurePolicy(topic, "mail")).toMatchObject({ maxRedeliveryCount: 1_000_000 });
+    await publish();
+    expect(await deploy(release)).toEqual({ changes: [], differences: [] });
+    expect([await read(billing), await read(mail), app.warnings(), danube.status().producers]).toEqual([
+      all,
+      all,
+      [],
+      [],
+    ]);
+  });
+
+  scenario("adds a service and partitions, and rolls back, beside a running consumer", async (sim) => {
+    const { app, admin, define, deploy, publish, read } = await start(sim, broker);
+    await deploy();
+    await admin.subscriptions.setFailurePolicy(topic, "billing", { maxRedeliveryCount: 77 });
+    const worker = sim.spawn();
+    const texts: string[] = [];
+    const running = await worker.connect().subscribe({ topic, subscription: "billing" });
+    void running.run(({ json }) => void texts.push(json() as string));
+
+    const { changes } = await deploy({ partitions: 4, subscriptions: [billing, mail] });
+    expect(changes).toEqual([`grew ${topic} to 4 partitions`, `created subscription mail of ${topic}`]);
+    expect(await admin.subscriptions.failurePolicy(`${topic}-part-3`, "billing")).toMatchObject({
+      maxRedeliveryCount: 77,
+    });
+    expect(await deploy()).toEqual({
+      changes: [],
+      differences: [`${topic} has the unlisted subscription mail`, `${topic} has 4 partitions, and the definition 2`],
+    });
+    await publish();
+    await sim.sleep(90_000);
+    expect([texts.toSorted(), await read(mail), app.warnings(), app.output]).toEqual([all, all, [], []]);
+    await expect(app.connect().createProducer(define().producer)).rejects.toMatchObject({ code: "TOPIC_CONFLICT" });
+  });
+
+  scenario("completes a growth that was interrupted", async (sim) => {
+    const { cluster, deploy, publish, read } = await start(sim, broker);
+    await deploy({ subscriptions: [mail] });
+    const stop = cluster.fault({ rpc: "CreateProducer", ...denied, times: 100 });
+    await expect(deploy({ partitions: 4, subscriptions: [mail] })).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
+    stop();
+    await deploy({ partitions: 4, subscriptions: [mail] });
+    await publish();
+    expect(await read(mail)).toEqual(all);
+  });
+
+  scenario("creates a non-reliable topic without subscriptions", async (sim) => {
+    const { deploy } = await start(sim, broker);
+    const release = { dispatch: "non-reliable", schema: undefined, subscriptions: [mail] } as const;
+    expect((await deploy(release)).changes).toEqual(["created namespace shop", `created ${topic}`]);
+    expect(await deploy(release)).toEqual({ changes: [], differences: [] });
+  });
+});
+
+describe("refuses a conflict before it writes", () => {
+  type Fixture = Awaited<ReturnType<typeof start>>;
+  const conflicts: Record<string, [code: string, prepare: (fixture: Fixture) => Promise<unknown>]> = {
+    "another dispatch": ["DISPATCH_MISMATCH", ({ deploy }) => deploy({ dispatch: "non-reliable", subscriptions: [] })],
+    "a non-reliable dead-letter topic": [
+      "DISPATCH_MISMATCH",
+      ({ deploy }) => deploy({ topic: deadLetter, dispatch: "non-reliable", schema: undefined, subscriptions: [] }),
+    ],
+    "another subject": [
+      "SCHEMA_MISMATCH",
+      ({ deploy, schemaOf }) => deploy({ schema: schemaOf([], "other"), subscriptions: [] }),
+    ],
+    "a breaking schema": ["SCHEMA_INCOMPATIBLE", ({ deploy }) => deploy({ subscriptions: [] })],
+    "no partitions": ["TOPIC_CONFLICT", ({ deploy }) => deploy({ partitions: undefined, subscriptions: [] })],
+    "an unlisted subscription": ["TOPIC_CONFLICT", ({ deploy }) => deploy({ subscriptions: [mail] })],
+  };
+
+  scenario.each(Object.keys(conflicts))("%s", async (sim, name) => {
+    const fixture = await start(sim, { generation: "0.15" });
+    const { cluster, danube, deploy, schemaOf } = fixture;
+    const [code, prepare] = conflicts[name] ?? expect.unreachable();
+    await prepare(fixture);
+    const state = async () => [cluster.topics(), await danube.schemas.versions("orders-value").catch(() => [])];
+    const before = await state();
+    const schema = schemaOf(name === "a breaking schema" ? ["country"] : []);
+    await expect(deploy({ partitions: 4, schema })).rejects.toMatchObject({ code });
+    expect(await state()).toEqual(before);
+  });
+});
+
+scenario("Danube 0.17 and later extend an unlisted subscription, or the deployment fails", async (sim) => {
+  const { cluster, deploy, publish, read } = await start(sim, { generation: "0.19" });
+  await deploy({ subscriptions: [mail] });
+  await deploy({ partitions: 3 });
+  await publish();
+  expect(await read(mail)).toEqual(all);
+  cluster.fault({ rpc: "SeekSubscription", ...denied, times: 100 });
+  await expect(deploy({ partitions: 4 })).rejects.toThrow(/could not extend subscription mail to the new partitions/);
+});
+
+scenario("attaches the subject to an existing topic", async (sim) => {
+  const { deploy } = await start(sim, { generation: "0.15" });
+  await deploy({ schema: undefined });
+  const { changes } = await deploy();
+  expect(changes).toEqual(["registered version 1 of orders-value", `attached orders-value to ${topic}`]);
+});
+
+scenario("does not lock out a named consumer that is offline during a move", async (sim) => {
+  const { admin, danube, deploy } = await start(sim, { generation: "0.15", brokers: 3 });
+  await deploy({ subscriptions: [] });
+  const named = { topic, subscription: "mail", type: "exclusive", name: "mail-1" } as const;
+  await (await danube.subscribe(named)).close();
+  await admin.topics.unload(topic);
+  await sim.sleep(5_000);
+  await deploy({ subscriptions: [mail] });
+  await expect(danube.subscribe(named)).resolves.toBeDefined();
+});
+
+scenario("rejects if a subscription is still missing", async (sim) => {
+  const { app, admin, danube, define } = await start(sim, { generation: "0.15" });
+  const blind = { ...admin, subscriptions: { ...admin.subscriptions, exists: async () => false } };
+  const deploying = app.modules.deployTopic(danube, blind, define({ subscriptions: [mail] }));
+  await expect(deploying).rejects.toThrow(`could not create subscription mail of ${topic}`);
+});
+
+scenario("rejects invalid arguments", async (sim) => {
+  const { app, admin, danube, define } = await start(sim, {});
+  const deploy = app.modules.deployTopic as (...args: unknown[]) => Promise<unknown>;
+  await expect(deploy(admin, danube, define())).rejects.toThrow('"danube" must be a client');
+  await expect(deploy(danube, define())).rejects.toThrow('"admin" must be a client');
+  for (const definition of [undefined, { topic }, define().producer]) {
+    await expect(deploy(danube, admin, definition)).rejects.toThrow('"definition" must be the result of defineTopic()');
+  }
+});
