@@ -4,17 +4,7 @@ import { createServer } from "node:http";
 import process from "node:process";
 import { connect, lazyProducer, type Message } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
-import {
-  adminUrl,
-  brokers,
-  type Order,
-  partitions,
-  receiptTopic,
-  schema,
-  subscription,
-  token,
-  topic,
-} from "./config.ts";
+import { adminUrl, brokers, type Order, orders, receipts, subscription, token } from "./config.ts";
 import { checkDatabase, isDatabaseDown, saveInvoice } from "./database.ts";
 import { logEvent, respondToProbe, runService, waitForDatabase } from "./lifecycle.ts";
 import { readEachPartition } from "./loops.ts";
@@ -26,8 +16,8 @@ const admin = adminUrl ? connectAdmin({ url: adminUrl, token }) : undefined;
 /** The signal of each order that is being billed. */
 const running = new Map<string, AbortSignal>();
 
-// Unlike `createProducer`, this does not wait for a broken partition.
-const receipts = lazyProducer(danube, { topic: receiptTopic, create: false });
+// Unlike `createProducer`, this does not wait for a broken partition. Without a count, it accepts a topic that has grown.
+const receiptProducer = lazyProducer(danube, { ...receipts.producer, partitions: undefined });
 
 createServer((request, response) => {
   if (request.url === "/live") return respondToProbe(danube, request, response);
@@ -38,18 +28,18 @@ createServer((request, response) => {
 void runService(danube, async (stopping) => {
   // Until then, this replica is not ready, and takes no orders from those that work.
   await waitForDatabase(checkDatabase, stopping);
-  void receipts.ready();
-  const options = { topic, subscription, name, schema, deadLetter, admin, signal: stopping };
-  await readEachPartition(danube, partitions, options, (orders, partition) => {
+  void receiptProducer.ready();
+  const options = { ...orders.consumers[subscription], name, deadLetter, admin, signal: stopping };
+  await readEachPartition(danube, orders.producer.partitions, options, (consumer, partition) => {
     console.log(`waiting for orders on partition ${partition}`);
     // Three per partition, so 21 share the pool's 10 connections. Many more would time out while they wait for one.
-    return orders.run(bill, { concurrency: 3, handlerTimeoutMs: 30_000, retries: retryDelayMs });
+    return consumer.run(bill, { concurrency: 3, handlerTimeoutMs: 30_000, retries: retryDelayMs });
   });
 });
 
 /** Whether it reads a partition, and may send receipts. `health()` needs every partition, so one would fail a rollout. */
 function isReady(): boolean {
-  void receipts.ready();
+  void receiptProducer.ready();
   const { producers, subscriptions } = danube.status();
   const isReading = subscriptions.some(({ partitions }) => partitions.some(({ state }) => state === "attached"));
   return isReading && producers.length > 0;
@@ -73,7 +63,7 @@ function deadLetter(message: Message<Order>, error: unknown): void {
 
 /** Returns the order's key and attributes. Does not wait: if the receipt is lost, the relay resends the order. */
 function sendReceipt({ key, attributes: { id = "", sentAt = "" } }: Message<Order>, failure?: { error: string }): void {
-  receipts
+  receiptProducer
     .send("", { key, attributes: { id, sentAt, ...failure } })
     .catch(({ message }) => console.warn(`the receipt of order ${id} was not published: ${message}`));
 }

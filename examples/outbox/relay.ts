@@ -10,7 +10,7 @@ import {
   type Subscription,
 } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
-import { adminUrl, receiptPartitions, receiptSubscription, receiptTopic, schema, token, topic } from "./config.ts";
+import { adminUrl, orders, receipts, schema, token } from "./config.ts";
 import { logError } from "./lifecycle.ts";
 import { readEachPartition, repeat } from "./loops.ts";
 import { markConfirmed, markFailed, takeDue } from "./outbox.ts";
@@ -32,16 +32,18 @@ let lostBefore = 0;
 export async function relay(danube: Danube, signal: AbortSignal): Promise<void> {
   // Does not validate a row again. It can come from a newer release, whose orders this one's schema would reject.
   const stored = json(schema.subject as string, { register: false });
-  const orders = lazyProducer(danube, { topic, schema: stored, create: false, sendTimeoutMs: resendAfterMs });
+  // Without a count, an older release can still start after partitions have been added.
+  const settings = { ...orders.producer, partitions: undefined };
+  const producer = lazyProducer(danube, { ...settings, schema: stored, sendTimeoutMs: resendAfterMs });
   const name = process.env["CONSUMER_NAME"];
-  const options = { topic: receiptTopic, subscription: receiptSubscription, name, admin, signal };
+  const options = { ...receipts.consumers.outbox, name, admin, signal };
   await Promise.all([
-    repeat("sending orders", signal, () => sendOrders(orders)),
-    readEachPartition(danube, receiptPartitions, options, readReceipts),
+    repeat("sending orders", signal, () => sendOrders(producer)),
+    readEachPartition(danube, receipts.producer.partitions, options, readReceipts),
   ]);
 }
 
-async function sendOrders(orders: LazyProducer<unknown>): Promise<void> {
+async function sendOrders(producer: LazyProducer<unknown>): Promise<void> {
   // Without any receipts, the orders take turns to probe the way, because more copies would pile up on the brokers.
   const isSilent = Date.now() - lastReceiptAt > silentAfterMs;
   const selection = isSilent ? { limit: 5 } : { limit: window, sentBefore: lostBefore };
@@ -50,7 +52,7 @@ async function sendOrders(orders: LazyProducer<unknown>): Promise<void> {
     if (sends > 1) console.warn(`resending order ${id}`);
     const key = goodKeys.pop() ?? crypto.randomUUID();
     // No `deduplicationId`, or the consumer would discard a resend without sending its receipt again.
-    orders
+    producer
       .send(JSON.parse(payload), { key, attributes: { id, sentAt } })
       .catch((error) => onSendError(id, error))
       .catch((error) => logError("the outbox failed", error));
@@ -63,8 +65,8 @@ async function onSendError(id: string, { code, message }: DanubeError): Promise<
   if (code === "MESSAGE_TOO_LARGE") await markFailed(id, message);
 }
 
-async function readReceipts(receipts: Subscription): Promise<void> {
-  for await (const { key = "", attributes } of receipts) {
+async function readReceipts(consumer: Subscription): Promise<void> {
+  for await (const { key = "", attributes } of consumer) {
     const { id = "", sentAt, error } = attributes;
     if (error) console.error(`order ${id} failed: ${error}`);
     await (error ? markFailed(id, error) : markConfirmed(id));

@@ -2,7 +2,7 @@
 
 import { readFile } from "node:fs/promises";
 import process from "node:process";
-import { json, type Schema, type TokenSource } from "@danube-messaging/client";
+import { defineTopic, json, type Schema, type TokenSource, type TopicDefinition } from "@danube-messaging/client";
 import { z } from "zod";
 
 const { DANUBE_URL = "http://127.0.0.1:6650", DANUBE_ADMIN_URL, DANUBE_TOKEN_FILE } = process.env;
@@ -12,7 +12,6 @@ export const adminUrl: string | undefined = DANUBE_ADMIN_URL;
 /** The client calls this again when a broker rejects the token, so a renewed file needs no restart. */
 export const token: TokenSource | undefined = DANUBE_TOKEN_FILE ? () => readFile(DANUBE_TOKEN_FILE, "utf8") : undefined;
 
-export const namespace = "store";
 export const topic = "/store/orders";
 export const subscription = "billing";
 
@@ -25,3 +24,12 @@ export const Order: z.ZodType<Order> = z.object({
 });
 /** Only the deployment job registers it, so that no replica can bypass its check. */
 export const schema: Schema<unknown, Order> = json("store-orders-value", { schema: Order, register: false });
+
+/** Only the deployment job creates the topic, so that no replica can recreate it without its subscriptions. */
+export const orders: TopicDefinition<unknown, Order, typeof subscription> = defineTopic({
+  topic,
+  schema,
+  partitions: 3,
+  subscriptions: [{ name: subscription }],
+  create: false,
+});
