@@ -16,8 +16,20 @@ export interface Block {
 
 export const pages = (): string[] => globSync(["*.md", "docs/**/*.md", "examples/**/*.md"]).sort();
 
-/** Returns the code blocks of a page, padded with blank lines to preserve their line numbers. */
+const sharedImport = 'import { orders } from "./orders.mjs";\n';
+const isSharedModule = ({ name, code }: Block) => name.startsWith("README.md") && code.includes("export const orders");
+
+/** Returns the code blocks of a page. Those that import the README's `orders.mjs` contain its code instead. */
 export function blocksOf(page: string, languages: string | readonly string[] = "ts"): Block[] {
+  const inline = () =>
+    findBlocks("README.md", "ts").find(isSharedModule)?.code.trimStart().replace("export ", "") ?? "";
+  return findBlocks(page, languages)
+    .filter((block) => !isSharedModule(block))
+    .map((block) => ({ ...block, code: block.code.replace(sharedImport, inline) }));
+}
+
+/** Pads the blocks with blank lines to preserve their line numbers. */
+function findBlocks(page: string, languages: string | readonly string[]): Block[] {
   const text = readFileSync(page, "utf8");
   return [...text.matchAll(/^( *)```(\w+)\n(.*?)^\1```$/gms)].flatMap(({ index, 2: language = "", 3: code = "" }) => {
     if (![languages].flat().includes(language)) {

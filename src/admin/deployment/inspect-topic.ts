@@ -43,7 +43,7 @@ export async function inspectTopic({ danube, admin }: DeploymentClients, plan: T
   if (partitions === 0 && planned > 0) {
     throw new DanubeError(
       "TOPIC_CONFLICT",
-      `${topic} exists without partitions; omit "partitions", or use another name`,
+      `${topic} already exists without partitions; omit "partitions", or use another name`,
     );
   }
 

@@ -2,34 +2,49 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { assert, expect, test } from "vitest";
-import { connectAdmin } from "../../../src/entries/admin.ts";
-import { connect, json } from "../../../src/entries/main.ts";
+import { type Admin, connectAdmin, deployTopic } from "../../../src/entries/admin.ts";
+import { connect, type Danube, defineTopic, json } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
-import { blocksOf } from "../../support/doc-blocks.ts";
+import { blocksOf, codeWith } from "../../support/doc-blocks.ts";
 import { runCommands } from "./run-commands.ts";
 
 const topic = "/shop/orders";
 const deadLetter = "/shop/dead-orders";
 const subject = "shop-orders-value";
-const recipe = blocksOf("docs/production.md", "sh").find(({ code }) => code.includes(topic));
-assert(recipe);
+const block = blocksOf("docs/cli.md", "sh").find(({ code }) => code.includes("/depot/orders"));
+assert(block);
+const recipe = { ...block, code: block.code.replaceAll("depot", "shop") };
 
 test("the deployment recipe sets the failure policy before it creates the subscription", () => {
   expect(recipe.code.match(/(?<=subscriptions )\w+(?= \/shop\/orders)/g)).toEqual(["policy", "create"]);
 });
 
-for (const generation of ["0.15", "0.19"] as const) {
-  test(`the deployment recipe creates all that a service needs, and can be repeated, on ${generation}`, async () => {
+/** Runs the job of docs/production.md, whose imports are the functions that it needs. */
+async function runJob(danube: Danube, admin: Admin): Promise<void> {
+  const scope = { danube, admin, defineTopic, deployTopic, json, orderSchema: {}, console: { log() {} } };
+  const code = codeWith("docs/production.md", "deployTopic(").replaceAll(/^import .*/gm, "");
+  await new Function(...Object.keys(scope), `return (async () => {${code}})()`)(...Object.values(scope));
+}
+
+for (const [way, generation] of ["the CLI", "deployTopic"].flatMap(
+  (way) =>
+    [
+      [way, "0.15"],
+      [way, "0.19"],
+    ] as const,
+)) {
+  test(`${way} creates all that a service needs, and can be repeated, on ${generation}`, async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), "deployment-"));
     await using broker = await startBroker({ generation, autoCreateTopics: false });
     await using admin = connectAdmin(broker.adminUrl);
     await using danube = connect({ brokers: broker.urls, onEvent() {} });
     const schema = json(subject, { register: false });
+    const deploy = () => (way === "the CLI" ? runCommands(broker, folder.path, recipe) : runJob(danube, admin));
 
-    await runCommands(broker, folder.path, recipe);
+    await deploy();
     const { send } = await danube.createProducer({ topic, schema });
     await send({ id: "invalid" });
-    await runCommands(broker, folder.path, recipe);
+    await deploy();
     expect(await danube.schemas.versions(subject)).toHaveLength(1);
     expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({ ackTimeoutMs: 600_000 });
 

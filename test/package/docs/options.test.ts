@@ -12,6 +12,7 @@ function membersOf(type: string): string[] {
 test.for([
   ["connect", ["ConnectOptions", "TelemetryOptions"]],
   ["createProducer", ["ProducerOptions"]],
+  ["defineTopic", ["TopicOptions"]],
   ["send", ["SendOptions"]],
   ["subscribe", ["SubscribeOptions"]],
   ["run", ["RunOptions", "ReadOptions"]],

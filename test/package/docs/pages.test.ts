@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { runtimes } from "../../../scripts/runtimes.ts";
 import { type Block, blocksOf, pages } from "../../support/doc-blocks.ts";
 import { startReaderBroker } from "./reader-broker.ts";
-import { expectReadmeToWork, readme, readmeSubject, readmeTopic } from "./readme.ts";
+import { expectReadmeToWork, readme, readmeDeadLetters, readmeSubject, readmeTopic } from "./readme.ts";
 import { isRunnable, runnableBlocksOf, runPage } from "./run-page.ts";
 
 /** Returns the topics and subjects that a block uses on the reader's broker. Subjects in the docs end in `-value`. */
@@ -20,7 +20,7 @@ const uses = pages().flatMap((page) =>
 test("each topic and subject belongs to one page, except those of the README", () => {
   // Brokers also confuse a topic with another one whose name starts with its own.
   const collisions = uses
-    .filter(({ name }) => !isOfReadme(name))
+    .filter(({ name }) => !isOfReadme(name) && name !== readmeDeadLetters)
     .flatMap(({ page, name }) =>
       uses
         .filter((other) => other.page !== page && (name.startsWith(other.name) || other.name.startsWith(name)))

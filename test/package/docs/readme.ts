@@ -7,6 +7,7 @@ import { fedAttribute, runPage } from "./run-page.ts";
 
 export const readme = "README.md";
 export const readmeTopic = "/default/orders";
+export const readmeDeadLetters = "/default/dead-orders";
 export const readmeSubject = "orders-value";
 
 const formatOf = ({ schemaId, text }: AcceptedMessage) =>

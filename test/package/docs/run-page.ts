@@ -61,7 +61,7 @@ async function runProgram(
   { name, file, code }: Block,
 ): Promise<void> {
   const sendsBefore = broker.calls("SendMessage");
-  const topic = /\.subscribe\(\{\s*topic: "([^"]+)"/.exec(code)?.[1];
+  const topic = code.includes(".subscribe(") ? /\btopic: "([^"]+)"/.exec(code)?.[1] : undefined;
   const reads = topic !== undefined && !code.includes("startBroker(");
   const stopped = code.includes('"SIGTERM"') ? 'setTimeout(() => process.kill(process.pid, "SIGTERM"), 1_000);' : "";
   const program = join(folder, `${runtime}-${file}`);
@@ -83,7 +83,7 @@ async function runProgram(
 const isFragment = (block: Block) =>
   !isProgram(block) &&
   !block.name.startsWith(recipesPage) &&
-  /\b(danube|admin)\.\w/.test(block.code) &&
+  /\b(danube|admin)\.\w|deployTopic\(/.test(block.code) &&
   !/\bconnect(Admin)?\(|from "(\.|cloudflare:)|\.listen\(|\bexport /.test(block.code);
 
 async function runFragments(broker: EmbeddedBroker, folder: string, fragments: readonly Block[]): Promise<void> {

@@ -26,9 +26,9 @@ const good = Array.from({ length: 12 }, (_, i) => JSON.stringify({ id: `good-${i
 const countMatches = (output: string, pattern: RegExp) => new Set(output.match(pattern)).size;
 const example = (name: string, ...args: string[]) => [`examples/${name}.ts`, ...args];
 const recipe = (page: string, marker: string) => evaluating(codeWith(page, marker));
-const orders = { topic: "orders", subscription: "billing" };
+const billing = { topic: "orders", subscription: "billing" };
 const batchLoop = `
-  const orders = await danube.subscribe({ topic: "/default/orders", subscription: "billing", deadLetter: "/default/dead" });
+  const billing = await danube.subscribe({ topic: "/default/orders", subscription: "billing", deadLetter: "/default/dead" });
   const insert = (rows) => console.log(JSON.stringify(rows));
   ${codeWith("docs/consuming.md", ".batches(")}`;
 /** Its database is down at first, and then rejects an order that is null. */
@@ -49,7 +49,7 @@ const scheduledWorker = `${codeWith("docs/workers.md", "async scheduled(")
   await worker.scheduled();`;
 
 const workers: Record<string, Worker> = {
-  "the README's consumer": { args: recipe("README.md", ".subscribe("), ...orders, deadLetter: "invalid-orders" },
+  "the README's consumer": { args: recipe("README.md", ".subscribe("), ...orders, deadLetter: "dead-orders" },
   "the manual's service": { args: recipe("docs/consuming.md", "SIGTERM"), ...orders, deadLetter: "dead-orders" },
   "the batch loop": { args: evaluating(batchLoop), ...orders, deadLetter: "dead" },
   "the batch loop's database": {

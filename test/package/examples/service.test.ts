@@ -265,7 +265,7 @@ test("the deployment refuses a required field, and accepts added partitions and 
   expect(await deploy()).toEqual({ code: 1, stderr: expect.stringContaining("country: required by the reader") });
   undo();
 
-  const rollBack = release("deploy.ts", "partitions: 3", "partitions: 5");
+  const rollBack = release("config.ts", "partitions: 3", "partitions: 5");
   expect((await deploy()).code).toBe(0);
   rollBack();
   expect(await deploy()).toEqual({ code: 0, stderr: "" });

@@ -86,7 +86,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     writeFileSync(join(project, "publish.mjs"), publisher);
     writeFileSync(
       join(project, "consume.mjs"),
-      `${consumer.replace(/console\.log.*/, "$& orders.stop();")}await danube.close();`,
+      `${consumer.replace(/console\.log.*/, "$& billing.stop();")}await danube.close();`,
     );
     expect(await succeeds(start("publish.mjs"))).toMatch(/stored in partition [0-2]/);
     expect(await succeeds(start("consume.mjs"))).toMatch(/id: .o-1.,\s+total: .*12/s);

@@ -38,6 +38,6 @@ test.each(["0.15", "0.19"] as const)("the README's publisher and consumer run in
   const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) => code);
   const publishing = await readmeWorker(publisher, broker.urls.join());
   expect(await publishing.request({})).toEqual([expect.stringMatching(/^stored in partition [0-2]$/)]);
-  const consuming = await readmeWorker(consumer.replace(/console\.log.*/, "$& orders.stop();"), broker.urls.join());
+  const consuming = await readmeWorker(consumer.replace(/console\.log.*/, "$& billing.stop();"), broker.urls.join());
   expect(await consuming.request({})).toEqual([{ id: "o-1", total: 12 }]);
 });
