@@ -26,7 +26,7 @@ const good = Array.from({ length: 12 }, (_, i) => JSON.stringify({ id: `good-${i
 const countMatches = (output: string, pattern: RegExp) => new Set(output.match(pattern)).size;
 const example = (name: string, ...args: string[]) => [`examples/${name}.ts`, ...args];
 const recipe = (page: string, marker: string) => evaluating(codeWith(page, marker));
-const billing = { topic: "orders", subscription: "billing" };
+const orders = { topic: "orders", subscription: "billing" };
 const batchLoop = `
   const billing = await danube.subscribe({ topic: "/default/orders", subscription: "billing", deadLetter: "/default/dead" });
   const insert = (rows) => console.log(JSON.stringify(rows));
