@@ -9,5 +9,5 @@ import "../lib/node-version.ts";
 
 export type * from "../admin/admin.ts";
 export { connectAdmin } from "../admin/connect-admin.ts";
-export { type Deployment, deployTopic } from "../admin/deploy-topic.ts";
 export type { AdminOptions } from "../admin/options.ts";
+export { type Deployment, deployTopic } from "../client/deployment/deploy-topic.ts";

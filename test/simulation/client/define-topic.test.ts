@@ -91,6 +91,27 @@ describe.each(Object.keys(brokers))("on %s", (name) => {
   });
 });
 
+scenario("a consumer creates its own subscription only once, and does not wait for itself", async (sim) => {
+  const cluster = await sim.startCluster(brokers["a cluster of 0.15"]);
+  const [plain, defined] = [sim.spawn().connect(), spawn(sim, undefined)];
+  const startedAt = sim.now();
+  await plain.createProducer({ topic: "/default/other", subscriptions });
+  const [producerMs, subscribes] = [sim.now() - startedAt, cluster.calls("Subscribe")];
+  await defined.danube.subscribe(defined.consumers.billing);
+  expect(cluster.calls("Subscribe") - subscribes).toBe(subscriptions.length);
+  expect(sim.now() - startedAt - producerMs).toBeLessThan(producerMs + 500);
+});
+
+scenario("a consumer completes a topic that another client has created a moment earlier", async (sim) => {
+  const cluster = await sim.startCluster(brokers["a cluster of 0.15"]);
+  const { danube, consumers } = spawn(sim, undefined);
+  cluster.fault({ rpc: "CreateProducer", delayMs: 2_000 });
+  const subscribing = danube.subscribe(consumers.billing);
+  await sim.sleep(1_000).then(() => cluster.createTopic(topic, { dispatch: "reliable" }));
+  await (await subscribing).close();
+  await expectAllToReceive(sim, undefined);
+});
+
 scenario("a consumer that gives up while it creates the topic still completes it", async (sim) => {
   const cluster = await sim.startCluster(brokers["a cluster of 0.15"]);
   const { app, danube, consumers } = spawn(sim, undefined);

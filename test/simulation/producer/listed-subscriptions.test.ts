@@ -1,3 +1,4 @@
+import type { Interceptor } from "@connectrpc/connect";
 import { describe, expect } from "vitest";
 import type { SubscriptionType } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
@@ -118,6 +119,20 @@ describe("a broker that may have reloaded the topic gets no exclusive consumer",
     expect(app.warnings().map(({ message }) => message)).toEqual([expect.stringContaining("deployTopic()")]);
     await expect(danube.subscribe(consumer)).resolves.toBeDefined();
   });
+});
+
+scenario("Danube 0.17 or later may reload topics, even if it does not find an owner for a namespace", async (sim) => {
+  const { cluster } = await existingTopic(sim, undefined, { generation: "0.17", brokers: 1 });
+  cluster.fault({ rpc: "ExplainConsumerStall", ...denied, times: 100 });
+  const app = sim.spawn();
+  const interceptors: Interceptor[] = [
+    (next) => (request) =>
+      !request.stream && Reflect.get(request.message, "topic") === "/default/"
+        ? next({ ...request, message: { ...request.message, topic: "/default/none" } as never })
+        : next(request),
+  ];
+  await app.connect({ interceptors }).createProducer({ topic, subscriptions: [{ name: "mail", type: "exclusive" }] });
+  expect(app.warnings().map(({ code }) => code)).toEqual(["SUBSCRIPTION_MISSING"]);
 });
 
 describe.each([undefined, 3])("a subscription that has moved with its topic (partitions: %s)", (partitions) => {

@@ -1,15 +1,15 @@
-import type { Danube } from "../client/danube.ts";
-import type { TopicConsumerOptions, TopicDefinition } from "../client/define-topic.ts";
-import { internalsOf } from "../client/internals.ts";
-import { registerSchema } from "../client/register-schema.ts";
-import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
-import { describe } from "../lib/check.ts";
-import { isPlainObject } from "../lib/cross-realm.ts";
-import { optionError } from "../lib/error-details.ts";
-import type { Admin } from "./admin.ts";
-import { checkAdmin } from "./check-admin.ts";
-import { applyPlan } from "./deployment/apply-plan.ts";
-import { inspectTopic, type TopicPlan } from "./deployment/inspect-topic.ts";
+import type { Admin } from "../../admin/admin.ts";
+import { checkAdmin } from "../../admin/check-admin.ts";
+import { deadLetterSubscription } from "../../consumer/dead-letters/letter-topic.ts";
+import { describe } from "../../lib/check.ts";
+import { isPlainObject } from "../../lib/cross-realm.ts";
+import { optionError } from "../../lib/error-details.ts";
+import type { Danube } from "../danube.ts";
+import type { TopicConsumerOptions, TopicDefinition } from "../define-topic.ts";
+import { internalsOf } from "../internals.ts";
+import { registerSchema } from "../register-schema.ts";
+import { applyPlan } from "./apply-plan.ts";
+import { type DesiredTopic, inspectTopic } from "./inspect-topic.ts";
 
 /** The result of {@link deployTopic}, as human-readable lines. */
 export interface Deployment {
@@ -63,7 +63,7 @@ export async function deployTopic(
   return { changes, differences: inspections.at(-1)?.differences ?? [] };
 }
 
-function plansOf(definition: TopicDefinition<never, unknown>): { main: TopicPlan; deadLetters: TopicPlan[] } {
+function plansOf(definition: TopicDefinition<never, unknown>): { main: DesiredTopic; deadLetters: DesiredTopic[] } {
   if (!isPlainObject(definition?.producer) || !isPlainObject(definition.consumers)) {
     throw optionError("definition", `must be the result of defineTopic(); received ${describe(definition)}`);
   }

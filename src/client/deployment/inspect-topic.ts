@@ -1,11 +1,11 @@
-import type { Danube } from "../../client/danube.ts";
+import type { Admin, TopicDescription } from "../../admin/admin.ts";
+import { undefinedIf } from "../../admin/errors.ts";
 import { DanubeError } from "../../errors.ts";
 import type { ProducerSubscription } from "../../producer/options.ts";
 import type { Dispatch } from "../../protocol/dispatch.ts";
 import { withoutWitnesses } from "../../protocol/witness-name.ts";
 import type { Schema } from "../../schema/schema.ts";
-import type { Admin, TopicDescription } from "../admin.ts";
-import { undefinedIf } from "../errors.ts";
+import type { Danube } from "../danube.ts";
 
 export interface DeploymentClients {
   readonly danube: Danube;
@@ -13,7 +13,7 @@ export interface DeploymentClients {
 }
 
 /** A topic as it should be. */
-export interface TopicPlan {
+export interface DesiredTopic {
   readonly topic: string;
   readonly schema?: Schema<never, unknown>;
   readonly partitions?: number | undefined;
@@ -22,14 +22,14 @@ export interface TopicPlan {
 }
 
 export interface Inspection {
-  readonly plan: TopicPlan;
+  readonly plan: DesiredTopic;
   /** `undefined` if the topic is missing. `partitions` is 0 if it is not partitioned. */
   readonly existing: { readonly partitions: number; readonly subject: string | undefined } | undefined;
   readonly differences: string[];
 }
 
 /** Compares a topic with its plan, and rejects if they conflict. Writes nothing. */
-export async function inspectTopic({ danube, admin }: DeploymentClients, plan: TopicPlan): Promise<Inspection> {
+export async function inspectTopic({ danube, admin }: DeploymentClients, plan: DesiredTopic): Promise<Inspection> {
   const { topic, dispatch, partitions: planned = 0, subscriptions } = plan;
   const description = await admin.topics.describe(topic).catch(undefinedIf("TOPIC_NOT_FOUND", "NAMESPACE_NOT_FOUND"));
   if (!description) {

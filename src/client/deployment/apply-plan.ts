@@ -1,9 +1,9 @@
+import type { Admin, FailurePolicy, TopicGrowth } from "../../admin/admin.ts";
+import { undefinedIf } from "../../admin/errors.ts";
+import { namespaceOf } from "../../admin/find-topics.ts";
+import { describeCopyFailures } from "../../admin/grow-topic.ts";
 import { DanubeError } from "../../errors.ts";
-import type { Admin, FailurePolicy, TopicGrowth } from "../admin.ts";
-import { undefinedIf } from "../errors.ts";
-import { namespaceOf } from "../find-topics.ts";
-import { describeCopyFailures } from "../grow-topic.ts";
-import type { DeploymentClients, Inspection, TopicPlan } from "./inspect-topic.ts";
+import type { DeploymentClients, DesiredTopic, Inspection } from "./inspect-topic.ts";
 
 /** With the brokers' own policy, a subscription stalls when a message is delivered six times. */
 const defaultPolicy: Partial<FailurePolicy> = { ackTimeoutMs: 600_000, maxRedeliveryCount: 1_000_000 };
@@ -47,7 +47,7 @@ export async function applyPlan(clients: DeploymentClients, inspection: Inspecti
 }
 
 /** Brokers read a policy only when they create or load the subscription. Added partitions get that of the first. */
-async function setMissingPolicies(admin: Admin, { topic, subscriptions }: TopicPlan): Promise<void> {
+async function setMissingPolicies(admin: Admin, { topic, subscriptions }: DesiredTopic): Promise<void> {
   const { failurePolicy, setFailurePolicy } = admin.subscriptions;
   const { partitions } = await admin.topics.describe(topic);
 
@@ -64,7 +64,7 @@ async function setMissingPolicies(admin: Admin, { topic, subscriptions }: TopicP
 }
 
 /** A producer attaches its subject, and creates the missing subscriptions without disturbing running consumers. */
-async function attach({ danube, admin }: DeploymentClients, plan: TopicPlan): Promise<void> {
+async function attach({ danube, admin }: DeploymentClients, plan: DesiredTopic): Promise<void> {
   const { topic, schema, dispatch } = plan;
   const subscriptions = plan.subscriptions.length > 0 ? plan.subscriptions : undefined;
   const producer = await danube.createProducer<never>({ topic, schema, dispatch, subscriptions, admin, create: false });
@@ -72,7 +72,7 @@ async function attach({ danube, admin }: DeploymentClients, plan: TopicPlan): Pr
 }
 
 /** Rejects if the new partitions may lack an unlisted subscription. The listed ones have been created since. */
-function checkGrowth(growth: TopicGrowth | undefined, { subscriptions }: TopicPlan): void {
+function checkGrowth(growth: TopicGrowth | undefined, { subscriptions }: DesiredTopic): void {
   const isUnlisted = (name: string | undefined) => subscriptions.every((listed) => listed.name !== name);
   const failures = growth?.failures.filter(({ subscription }) => isUnlisted(subscription)) ?? [];
   if (growth && failures.length > 0) {
