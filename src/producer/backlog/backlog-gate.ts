@@ -43,9 +43,11 @@ export class BacklogGate implements SendGate, GateState {
   #reading: AbortController | undefined;
   /** The pause before the next reading. */
   #pollMs = 0;
-  /** Describe the latest send. */
+  /** That of the latest send. */
   #input: Input | undefined;
-  #isCancelable = false;
+  /** The messages that have a signal, or come from a handler. */
+  readonly #urgent = new WeakSet<QueueEntry>();
+  #isLatestUrgent = false;
   /** Set once a bulk command has failed. No later message may overtake those that it must send again. */
   #failure: string | undefined;
 
@@ -63,7 +65,10 @@ export class BacklogGate implements SendGate, GateState {
   onQueued(entry: QueueEntry): void {
     const producer = this.#producer;
     this.#input = producer.captureInput?.(producer.options.topic);
-    this.#isCancelable = entry.isCancelable;
+    this.#isLatestUrgent = entry.isCancelable || this.#input?.isHandler === true;
+    if (this.#isLatestUrgent) {
+      this.#urgent.add(entry);
+    }
     this.#arrivals.onSend(producer.pendingCount(), this.isPaced());
     this.#limit.add(entry, this.#input?.timeouts);
   }
@@ -123,7 +128,7 @@ export class BacklogGate implements SendGate, GateState {
   }
 
   isUrgent(): boolean {
-    return !this.isPaced() && (this.#isCancelable || this.#input?.isHandler === true);
+    return !this.isPaced() && (this.#isLatestUrgent || this.#unsent().some((entry) => this.#urgent.has(entry)));
   }
 
   /** Fails the unsent messages of a bulk command, and all later ones. */

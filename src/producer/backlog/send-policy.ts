@@ -121,8 +121,9 @@ export class SendPolicy {
     const { name, estimate } = watched;
     // Another producer may have started a moment earlier. The gauge soon shows that.
     const size = estimate.size + (keepsUp(estimate) ? 0 : Math.min(estimate.unknown, pauseAt - 2 * initialCredit));
-    const isRelayBehind = size + unseen >= pauseAt / 2 && state.isRelayBehind();
-    const ceiling = isRelayBehind || state.isUrgent() ? brokerLimit : watched.ceiling;
+    const isGrowing = size + unseen >= pauseAt / 2;
+    const isRelayBehind = isGrowing && state.isRelayBehind();
+    const ceiling = isRelayBehind || (isGrowing && state.isUrgent()) ? brokerLimit : watched.ceiling;
     const room = Math.floor(ceiling - size - unseen);
     watched.isLimiting = !watched.isIgnored && room < initialCredit && size >= pauseAt / 2 && estimate.isCertain;
     const isBlocking = watched.isLimiting && room <= 0;

@@ -203,7 +203,8 @@ describe("nothing waits long, or warns,", () => {
   scenario("for sends with a signal that fit within the broker's limit", async (sim) => {
     const { produce, consume } = await start(sim);
     const [{ app, send, warnings }, mail] = [await produce(), await consume("mail", 100)];
-    await Promise.all(Array.from({ length: 240 }, () => send({ signal: app.timeoutSignal(3_000) })));
+    const sends = Array.from({ length: 240 }, () => send({ signal: app.timeoutSignal(3_000) }));
+    await Promise.all([...sends, send()]);
     expect([warnings(), await mail.missing()]).toEqual([[], 0]);
   });
 
