@@ -2,6 +2,7 @@ import type { Admin, FailurePolicy, TopicGrowth } from "../../admin/admin.ts";
 import { undefinedIf } from "../../admin/errors.ts";
 import { namespaceOf } from "../../admin/find-topics.ts";
 import { describeCopyFailures } from "../../admin/grow-topic.ts";
+import { resolvePolicy } from "../../admin/subscriptions.ts";
 import { DanubeError } from "../../errors.ts";
 import type { DeploymentClients, DesiredTopic, Inspection } from "./inspect-topic.ts";
 
@@ -52,7 +53,8 @@ async function setMissingPolicies(admin: Admin, { topic, subscriptions }: Desire
   const { partitions } = await admin.topics.describe(topic);
 
   async function setWhereMissing(subscription: string): Promise<void> {
-    const policies = await Promise.all(partitions.map((partition) => failurePolicy(partition.topic, subscription)));
+    const stored = await Promise.all(partitions.map((partition) => failurePolicy(partition.topic, subscription)));
+    const policies = stored.map((policy) => (policy && isBrokerDefault(policy) ? undefined : policy));
     for (const partition of partitions.filter((_, i) => !policies[i])) {
       await setFailurePolicy(partition.topic, subscription, policies[0] ?? defaultPolicy);
     }
@@ -61,6 +63,11 @@ async function setMissingPolicies(admin: Admin, { topic, subscriptions }: Desire
   for (const { name } of subscriptions) {
     await setWhereMissing(name).catch(undefinedIf("UNSUPPORTED"));
   }
+}
+
+/** A broker stores its default when the first consumer subscribes, so nobody has chosen it. */
+function isBrokerDefault(policy: FailurePolicy): boolean {
+  return Object.entries(resolvePolicy({})).every(([key, value]) => Reflect.get(policy, key) === value);
 }
 
 /** A producer attaches its subject, and creates the missing subscriptions without disturbing running consumers. */

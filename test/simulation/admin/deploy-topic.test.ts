@@ -157,6 +157,15 @@ scenario("Danube 0.17 and later extend an unlisted subscription, or the deployme
   await expect(deploy({ partitions: 4 })).rejects.toThrow(/could not extend subscription mail to the new partitions/);
 });
 
+scenario("replaces the policy that a broker has stored for the first consumer", async (sim) => {
+  const { admin, danube, deploy } = await start(sim, { generation: "0.15" });
+  await deploy({ subscriptions: [] });
+  await danube.subscribe({ topic, subscription: "billing" });
+  expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({ maxRedeliveryCount: 5 });
+  await deploy();
+  expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({ maxRedeliveryCount: 1_000_000 });
+});
+
 scenario("attaches the subject to an existing topic", async (sim) => {
   const { deploy } = await start(sim, { generation: "0.15" });
   await deploy({ schema: undefined });
