@@ -102,6 +102,33 @@ describe.each([undefined, 3])("on a standalone broker (partitions: %s)", (partit
   });
 });
 
+describe("on a standalone broker with partitions", () => {
+  const mail = { topic, subscriptions: [{ name: "mail", type: "exclusive" }] } as const;
+
+  scenario("a named consumer keeps its place in a partition that was added", async (sim) => {
+    const { admin, danube } = await existingTopic(sim, 2, { brokers: 1 });
+    const named = { topic, subscription: "mail", type: "exclusive", name: "mail-1" } as const;
+    await (await danube.subscribe(named)).close();
+    await admin.topics.create(topic, { dispatch: "reliable", partitions: 3, grow: true, onGrowth() {} });
+    const other = sim.spawn().connect();
+    const { send } = await other.createProducer(mail);
+    await Promise.all(messages.map((text) => send(text)));
+    expect(warningsOf(other)).toEqual(["SUBSCRIPTION_MISSING"]);
+    await expect(sim.spawn().connect().subscribe(named)).resolves.toBeDefined();
+  });
+
+  scenario.each([0, 5_000])("producers that send to one partition each lose nothing (%i ms apart)", async (sim, ms) => {
+    await existingTopic(sim, 6, { brokers: 1 });
+    const clients = messages.map(() => sim.spawn().connect());
+    const sends = clients.map(async (danube, i) => {
+      await sim.sleep(i * ms);
+      await (await danube.createProducer({ ...mail, route: () => i })).send(messages[i] as string);
+    });
+    await Promise.all(sends);
+    expect([await retained(sim, "exclusive"), clients.flatMap(warningsOf)]).toEqual([messages, []]);
+  });
+});
+
 describe("a broker that may have reloaded the topic gets no exclusive consumer", () => {
   const consumer = { topic, subscription: "mail", type: "exclusive", name: "mail-1" } as const;
 
