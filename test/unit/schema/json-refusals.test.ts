@@ -31,12 +31,25 @@ describe.each([undefined, {}])("json() with the schema %j", (schema) => {
   });
 
   test.each([
+    ["Map", new Map([["tea", 2]]), /Object\.fromEntries/],
+    ["Set", new Set(["tea"]), /Array\.from/],
+  ])("rejects a filled %s in the result of toJSON", async (_, items, fix) => {
+    const encoded = encode({ cart: { toJSON: () => ({ lists: [{ items }] }) } });
+    await expect(encoded).rejects.toThrow('"payload.cart.lists.0.items"');
+    await expect(encoded).rejects.toThrow(fix);
+  });
+
+  test.each([
     ["numeric keys", { 0: 12, 1: 34 }],
     ["the JSON form of a Buffer", { type: "Buffer", data: [1] }],
     ["bytes behind toJSON", { bytes: Uint8Array.of(1), toJSON: (): unknown => "AQ==" }],
     ["bytes with toJSON", Object.assign(Uint8Array.of(1), { toJSON: () => "AQ==" })],
     ["an Error with toJSON", Object.assign(new Error("full"), { toJSON: () => ({ message: "full" }) })],
-    ["a lookup table in the result of toJSON", { toJSON: (): unknown => ({ items: [1], index: new Map([[1, 0]]) }) }],
+    ["an empty Map in the result of toJSON", { toJSON: (): unknown => ({ items: [1], index: new Map() }) }],
+    [
+      "a Set with toJSON in the result of toJSON",
+      { toJSON: (): unknown => ({ tags: Object.assign(new Set([1]), { toJSON: () => [1] }) }) },
+    ],
     ["a toJSON that returns null", { toJSON: (): null => null }],
   ])("stores %s like JSON.stringify", async (_, value) => {
     expect(await encode({ value })).toBe(JSON.stringify({ value }));
