@@ -1,4 +1,5 @@
 // Parses dates and times in the formats that spreadsheets and databases export.
+import { describeWrongUnit, isTimestamp } from "../../schema/avro/time-units.ts";
 import { type FileDateOrder, toIsoDate } from "./cell-dates.ts";
 
 /**
@@ -34,11 +35,10 @@ function convert(text: string, type: string): string {
   const isLocal = type.startsWith("local");
   const example = type === "date" ? "2026-07-01" : `2026-07-01T10:00:00${isLocal ? "" : "Z"}`;
   const invalidTimeError = (problem: string) => new Error(`${problem}; expected ISO 8601, such as ${example}`);
-  const perSecond = unitsPerSecond[type.replace(/^.*-/, "")];
-  if (perSecond !== undefined && /^-?\d{1,19}$/.test(text)) {
-    if (looksLikeOtherUnit(Number(text), perSecond)) {
-      const cause = "uses the wrong unit, or is a spreadsheet's serial number";
-      throw invalidTimeError(`the number probably ${cause}: read as ${type}, it is a time in 1970`);
+  if (isTimestamp(type) && /^-?\d{1,19}$/.test(text)) {
+    const problem = describeWrongUnit(type, Number(text));
+    if (problem !== undefined) {
+      throw invalidTimeError(`the number ${problem}`);
     }
     return String(BigInt(text));
   }
@@ -70,17 +70,6 @@ function convert(text: string, type: string): string {
     throw invalidTimeError("the time of day or the time zone does not exist");
   }
   return `"${time}"`;
-}
-
-const unitsPerSecond: Readonly<Record<string, number>> = { millis: 1e3, micros: 1e6, nanos: 1e9 };
-
-/**
- * Checks whether a number is probably in the wrong unit: either a recent timestamp in a coarser unit than the field's,
- * or a spreadsheet date (days since 1900).
- */
-function looksLikeOtherUnit(count: number, perSecond: number): boolean {
-  const isRecentIn = (unit: number) => unit < perSecond && count >= 1e9 * unit && count < 4e9 * unit;
-  return [1, 1e3, 1e6].some(isRecentIn) || (count >= 36_526 && count < 73_051);
 }
 
 function describeInvalidTime(text: string): string {

@@ -110,6 +110,7 @@ export async function createLineSchema(
       encoding,
       strict: !values["no-strict"],
       origin: originOf(values["avro-decimals"], isDump),
+      isDump,
       message: values["protobuf-message"],
       registered,
       log,

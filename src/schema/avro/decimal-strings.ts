@@ -58,6 +58,10 @@ export function withDecimalStrings(type: avsc.Type, value: unknown, scales: Deci
 
 /** Converts the value of a union whose branches all have different JavaScript types. */
 function convertUnwrapped(branches: readonly avsc.Type[], value: object, scales: DecimalScales): unknown {
+  // A time that is wrapped with its branch name would be taken for a record.
+  if (typeof (value as { unwrap?: unknown }).unwrap === "function") {
+    return value;
+  }
   const isBytes = Buffer.isBuffer(value) || value instanceof ScaledDecimal;
   const typeNames = isBytes ? ["bytes", "fixed"] : Array.isArray(value) ? ["array"] : ["record", "error", "map"];
   const branch = branches.find(({ typeName }) => typeNames.includes(typeName)) as avsc.Type;

@@ -5,6 +5,7 @@ import { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 import { ScaledDecimal } from "./decimal-strings.ts";
 import type { DecimalScales } from "./definition.ts";
+import { isWrapped, withTimeString } from "./time-strings.ts";
 import {
   type AvroType,
   candidateBranches,
@@ -102,6 +103,9 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
     if (reader.scales?.has(type)) {
       return compileDecimal(type, writer);
     }
+    if (reader.times?.has(type)) {
+      return compileTime(type, writer);
+    }
     return type instanceof RecordType && writer instanceof RecordType
       ? compileRecord(type, writer)
       : compileScalar(type, writer);
@@ -126,6 +130,14 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
     };
   }
 
+  function compileTime(type: avsc.Type, writer: avsc.Type): ReadFn {
+    const read = compileScalar(type, writer);
+    return (cursor) => {
+      cursor.budget.spend(allocationCost);
+      return withTimeString(reader.times, type, read(cursor));
+    };
+  }
+
   /** Reads a value into the union branch that equals the writer's type, or else the first branch that can hold it. */
   function compileUnion(union: Union, writer: avsc.Type, candidates: readonly avsc.Type[]): ReadFn {
     const isSame = (branch: avsc.Type) => branch.typeName === writer.typeName && branch.name === writer.name;
@@ -134,7 +146,7 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
       .sort((a, b) => Number(isSame(b)) - Number(isSame(a)))
       .map((branch): ReadFn => {
         const read = compile(branch, writer);
-        return union instanceof WrappedUnionType ? (cursor) => branch.wrap(read(cursor)) : read;
+        return isWrapped(reader.times, union, branch) ? (cursor) => branch.wrap(read(cursor)) : read;
       });
     if (readFns.length === 0) {
       return () => {

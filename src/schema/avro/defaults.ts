@@ -1,5 +1,6 @@
 import type avsc from "avsc";
 import { isObject, stringifyWithBigints } from "../../lib/json.ts";
+import { isWrapped, type TimeTypes, withTimeString } from "./time-strings.ts";
 
 /** Creates a default. Each message needs its own, because applications modify decoded values. */
 type Factory = () => unknown;
@@ -12,19 +13,21 @@ interface Context {
   readonly declared: ReadonlyMap<avsc.types.Field, unknown>;
   /** The fields whose defaults are being compiled. */
   readonly enclosing: readonly avsc.types.Field[];
+  readonly times: TimeTypes | undefined;
 }
 
 /** Throws for an invalid default. */
-export function compileDefaults(declared: Context["declared"]): Defaults {
-  return new Map([...declared.keys()].map((field) => [field, compileField(field, { declared, enclosing: [] })]));
+export function compileDefaults(declared: Context["declared"], times?: TimeTypes): Defaults {
+  const context: Context = { declared, enclosing: [], times };
+  return new Map([...declared.keys()].map((field) => [field, compileField(field, context)]));
 }
 
-function compileField(field: avsc.types.Field, { declared, enclosing }: Context): Factory {
+function compileField(field: avsc.types.Field, { declared, enclosing, times }: Context): Factory {
   const json = declared.get(field);
   if (json === undefined || enclosing.includes(field)) {
     throw new Error(`incompatible field default: it needs a value for "${field.name}"`);
   }
-  const context = { declared, enclosing: [...enclosing, field] };
+  const context = { declared, enclosing: [...enclosing, field], times };
   try {
     return compile(field.type, json, context);
   } catch (error) {
@@ -43,7 +46,7 @@ function compile(type: avsc.Type, json: unknown, context: Context): Factory {
   for (const branch of branchesOf(type).toSorted((a, b) => rank(a) - rank(b))) {
     try {
       const create = compile(branch, json, context);
-      return type.typeName === "union:wrapped" ? () => branch.wrap(create()) : create;
+      return isWrapped(context.times, type, branch) ? () => branch.wrap(create()) : create;
     } catch {
       // Try the next branch.
     }
@@ -63,16 +66,17 @@ function compile(type: avsc.Type, json: unknown, context: Context): Factory {
     );
     return () => new type.recordConstructor(...members.map((create) => create()));
   }
-  return compileScalar(type, json);
+  return compileScalar(type, json, context);
 }
 
-function compileScalar(type: avsc.Type, json: unknown): Factory {
+function compileScalar(type: avsc.Type, json: unknown, { times }: Context): Factory {
   // JSON text would turn Infinity into null.
   if (isFloating(type) && (typeof json === "number" || typeof json === "bigint")) {
     return () => Number(json);
   }
   try {
-    const value: unknown = typeof json === "bigint" ? type.clone(json) : type.fromString(JSON.stringify(json));
+    const parsed: unknown = typeof json === "bigint" ? type.clone(json) : type.fromString(JSON.stringify(json));
+    const value = withTimeString(times, type, parsed);
     return isObject(value) ? () => type.clone(value, {}) : () => value;
   } catch {
     throw new Error(`incompatible field default ${stringifyWithBigints(json)} for ${type}`);

@@ -1,6 +1,6 @@
 import { argumentError } from "../../lib/error-details.ts";
 import { stringifyAvroJson } from "./json.ts";
-import type { Writer } from "./types.ts";
+import { isTimeString, type Writer } from "./types.ts";
 import { JsonValue, toAvroValue } from "./values.ts";
 
 /**
@@ -22,14 +22,17 @@ export function stringifyPlainJson(writer: Writer, value: unknown): string {
   return text;
 }
 
-/** Also lists the branches that consumers have to select. A number is the same in every branch that holds it exactly. */
+/**
+ * Also lists the branches that consumers have to select. A number is the same in every branch that holds it exactly,
+ * unless one of them decodes it to a time.
+ */
 function stringifyWithBranches({ type }: Writer, value: unknown): { text: string; branches: string[] } {
   const branches: string[] = [];
   const text = stringifyAvroJson(type, value, {
     isPlain: true,
     onBranch({ types }, name, member) {
       const isNumber = typeof member === "number" || typeof member === "bigint";
-      if (!isNumber && types.filter(({ typeName }) => typeName !== "null").length > 1) {
+      if ((!isNumber || types.some(isTimeString)) && types.filter(({ typeName }) => typeName !== "null").length > 1) {
         branches.push(name);
       }
     },

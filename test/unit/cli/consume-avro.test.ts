@@ -44,7 +44,7 @@ test("prints a decimal as its amount, or on request as its bytes", () => {
   const schema = JSON.stringify(record({ name: "total", type: { type: "bytes", logicalType: "decimal", scale: 2 } }));
   const data = avro("s", { schema, encoding: "datum" }).encode({ total: "125.94" });
   expect(createAvroTextDecoder("s", schema).decode?.(data)).toBe('{"total":"125.94"}');
-  expect(createAvroTextDecoder("s", schema, "bytes").decode?.(data)).toBe('{"total":"12"}');
+  expect(createAvroTextDecoder("s", schema, { decimals: "bytes" }).decode?.(data)).toBe('{"total":"12"}');
 });
 
 test.each([
@@ -63,7 +63,7 @@ test.each([
     ),
   );
   const { schema: datum, fromJson } = createAvroJsonEncoder("s", { schema, encoding: "container" });
-  const text = createAvroTextDecoder("s", schema, decimals, origin === "dump");
+  const text = createAvroTextDecoder("s", schema, { decimals }, origin === "dump");
   for (const cents of [53n, -53n, 12_594n, 0x2d35n, 0x3565n, 4n, 0n]) {
     const value = `${cents / 100n}` === "0" && cents < 0n ? "-0.53" : String(Number(cents) / 100);
     const sent = { total: value, plain: Buffer.from("12"), maybe: value, list: [{ bytes: value }, { string: "5" }] };

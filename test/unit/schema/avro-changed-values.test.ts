@@ -139,7 +139,7 @@ describe.each(encodings)("a consumer with another logical type than the writer's
   });
 
   test("reads a type that has gained a logical type or precision", () => {
-    expect(read("long", micros, 5)).toEqual({ a: 5 });
+    expect(read("long", micros, 5)).toEqual({ a: "1970-01-01T00:00:00.000005Z" });
     expect(read(decimal(2), decimal(2, 12), "12.30")).toEqual({ a: "12.30" });
     const amount = encoding === "plain-json" ? "0.49" : Buffer.of(49);
     expect(read(encoding === "plain-json" ? "string" : "bytes", decimal(2), amount)).toEqual({ a: "0.49" });
@@ -155,7 +155,7 @@ test("a wrapper of a JSON encoding decodes the messages of another version, even
   const base = avro("s", { schema: record("R", day), encoding: "json" });
   const wrapper = { ...base, decode: async (bytes: Uint8Array) => [base.decode?.(await bytes)] };
   const decode = wrapper.decodeWith?.(JSON.stringify(record("R", day, { name: "note", type: "string" })));
-  expect(await decode?.(base.encode({ day: 1 }))).toEqual([{ day: 1 }]);
+  expect(await decode?.(base.encode({ day: 1 }))).toEqual([{ day: "1970-01-02" }]);
 });
 
 test("danube consume does not print the amount of Avro's JSON with another scale", () => {

@@ -38,7 +38,11 @@ test("reads a field by the alias constructor", () => {
 test.each<[string, unknown, unknown]>([
   ["1234567890123456789", ["null", "double", "long"], 1234567890123456789n],
   ["9223372036854775807", ["float", "long"], 9223372036854775807n],
-  ["1234567890123456789", ["double", { type: "long", logicalType: "timestamp-nanos" }], 1234567890123456789n],
+  [
+    "1234567890123456789",
+    ["double", { type: "long", logicalType: "timestamp-nanos" }],
+    "2009-02-13T23:31:30.123456789Z",
+  ],
   ["1000000000000000000", ["double", "long"], 1e18],
   ["18446744073709551617", ["double", "long"], 2 ** 64],
   ["9007199254740993", ["null", "double"], 2 ** 53],

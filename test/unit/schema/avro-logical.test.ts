@@ -32,7 +32,10 @@ describe("dates", () => {
       return check(
         fc.property(fc.integer({ min: -9_000, max: 30_000 }), fc.integer({ min: 1, max: 23 }), (day, hour) => {
           const [midnight, at] = [0, hour].map((hours) => new Date(day * msPerDay + hours * 3_600_000));
-          expect(decode?.(encode({ day: midnight, either: at }))).toEqual({ day, either: Number(at) });
+          expect(decode?.(encode({ day: midnight, either: at }))).toEqual({
+            day: midnight?.toISOString().slice(0, 10),
+            either: Number(at),
+          });
           expect(() => encode({ day: at, either: at })).toThrow("not midnight UTC");
         }),
         100,
@@ -110,7 +113,7 @@ describe("decimals as strings", () => {
         [0, ["5", "53", "12594"]],
       ] as const) {
         const schema = JSON.stringify(record({ total: decimal(scale) }));
-        const { decode } = createAvroTextDecoder("s", schema, "string");
+        const { decode } = createAvroTextDecoder("s", schema, { decimals: "string" });
         for (const total of totals) {
           expect(decode?.(avro("s", { schema, encoding }).encode({ total }))).toBe(`{"total":"${total}"}`);
         }

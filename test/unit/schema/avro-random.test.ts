@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type AvroEncoding, avro } from "../../../src/schema/avro/avro.ts";
+import { describeWrongUnit } from "../../../src/schema/avro/time-units.ts";
 import { check, choices } from "../../support/property.ts";
 import type { Random } from "../../support/random.ts";
 
@@ -38,11 +39,14 @@ function samples({ next: random, below, pick }: Random) {
     () => primitive("null", () => null),
     () => primitive("boolean", () => random() < 0.5),
     () => primitive("int", () => pick([0, -1, 2 ** 31 - 1, -(2 ** 31), below(1000)])),
-    () =>
-      primitive(
-        pick(["long", { type: "long" }, { type: "long", logicalType: pick(["timestamp-micros", "timestamp-nanos"]) }]),
-        long,
-      ),
+    () => {
+      const logicalType = pick(["timestamp-micros", "timestamp-nanos"]);
+      const schema = pick(["long", { type: "long" }, { type: "long", logicalType }]);
+      return primitive(schema, () => {
+        const value = long();
+        return Object(schema).logicalType && describeWrongUnit(logicalType, Number(value)) ? 0 : value;
+      });
+    },
     () => primitive("float", () => Math.fround(pick([0, -0, 0.5, below(1000) / 7]))),
     () => primitive("double", finite),
     () => primitive("string", text),
@@ -161,6 +165,15 @@ class Branch {
   }
 }
 
+/** Returns the number that a decoded time stands for. Its form shows its type. */
+function countOf(time: string): unknown {
+  const digits = /\.(\d+)Z$/.exec(time)?.[1]?.length;
+  const logicalType = digits === 6 ? "timestamp-micros" : "timestamp-nanos";
+  const schema = digits ? { type: "long", logicalType } : { type: "int", logicalType: "date" };
+  const { encode, decode } = avro("s", { schema, encoding: "datum", times: "number" });
+  return decode?.(encode(time));
+}
+
 function isSame(read: unknown, expected: unknown): boolean {
   if (expected instanceof Branch) {
     const [name = "", ...rest] = Object.keys(Object(read));
@@ -172,7 +185,8 @@ function isSame(read: unknown, expected: unknown): boolean {
     return Buffer.isBuffer(read) && read.equals(expected);
   }
   if (typeof expected !== "object" || expected === null) {
-    return Object.is(read, expected);
+    const isTime = typeof read === "string" && /\d-\d\d-\d\d/.test(read);
+    return Object.is(isTime ? countOf(read) : read, expected);
   }
   const members = Object.entries(expected);
   return (

@@ -143,6 +143,19 @@ test("prints Avro decimals as amounts, or with --avro-decimals bytes as bytes", 
   expect(dump.map((line) => JSON.parse(line).payload.total)).toEqual(["125.94", "AB"]);
 });
 
+test("prints Avro dates as strings, or with --avro-times number as numbers", async () => {
+  const { consume } = await produce("c.jsonl --schema avro:s --schema-file due", {
+    "c.jsonl": { day: "2026-07-01" },
+    due: { type: "record", name: "R", fields: [{ name: "day", type: { type: "int", logicalType: "date" } }] },
+  });
+  expect((await consume("--schema topic")).stdout).toBe('{"day":"2026-07-01"}\n');
+  expect((await consume("--schema topic --avro-times number")).stdout).toBe('{"day":20635}\n');
+  expect(await consume("--avro-times number")).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("--avro-times requires --schema"),
+  });
+});
+
 test("rejects --avro-decimals bytes for CSV", async () => {
   const { code, stderr } = await produce("a.csv --header --schema avro:s --schema-file avro --avro-decimals bytes");
   expect([code, stderr]).toEqual([2, expect.stringContaining("requires JSON input")]);

@@ -79,6 +79,7 @@ test.each<[string, Release, Release]>([
   ["any value becomes a string with a fallback", zod(z.unknown()), zod(z.string().catch(""))],
   ["a tuple gains an untyped item", zod(z.tuple([z.int()])), zod(z.tuple([z.int(), z.unknown()]))],
   ["a long becomes a double", record("long"), record("double")],
+  ["an int is declared a date", record("int"), record({ type: "int", logicalType: "date" })],
   ["a string becomes bytes in JSON", record("string", "json"), record("bytes", "json")],
   ["an enum value is renamed", states("PAID = 1;"), states("SETTLED = 1;")],
   ["a bool becomes an enum", proto("message Order { bool due = 1; }"), states("NO = 1; YES = 2;")],

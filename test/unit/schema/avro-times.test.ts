@@ -1,0 +1,130 @@
+import * as fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
+import { createAvroJsonEncoder } from "../../../src/cli/produce/avro-lines.ts";
+import { avro } from "../../../src/entries/avro.ts";
+import { check } from "../../support/property.ts";
+
+const encodings = ["datum", "container", "json", "plain-json"] as const;
+const time = (logicalType: string) => ({ type: logicalType === "date" ? "int" : "long", logicalType });
+const [date, millis, micros] = [time("date"), time("timestamp-millis"), time("timestamp-micros")];
+const visit = (type: unknown, ...fields: object[]) => ({
+  type: "record",
+  name: "Visit",
+  fields: [{ name: "at", type }, ...fields],
+});
+const day = "2026-07-01";
+const instant = "2026-07-01T10:00:00.000000Z";
+const ms = Date.parse(instant);
+
+describe.each(encodings)("times with the %s encoding", (encoding) => {
+  test.each<[string, number | bigint, unknown]>([
+    ["date", 20_635, day],
+    ["date", -1, "1969-12-31"],
+    ["date", 2 ** 31 - 1, "+5881580-07-11"],
+    ["date", -719_529, "-000001-12-31"],
+    ["timestamp-millis", ms, ms],
+    ["timestamp-micros", ms * 1_000 + 1, "2026-07-01T10:00:00.000001Z"],
+    ["timestamp-micros", -1, "1969-12-31T23:59:59.999999Z"],
+    ["timestamp-micros", 2n ** 63n - 1n, "+294247-01-10T04:00:54.775807Z"],
+    ["timestamp-nanos", BigInt(ms) * 1_000_000n + 123_456_789n, "2026-07-01T10:00:00.123456789Z"],
+    ["local-timestamp-millis", ms, "2026-07-01T10:00:00.000"],
+    ["local-timestamp-millis", 2n ** 63n - 1n, "+292278994-08-17T07:12:55.807"],
+    ["local-timestamp-micros", 0, "1970-01-01T00:00:00.000000"],
+    ["local-timestamp-nanos", -(2n ** 63n), "1677-09-21T00:12:43.145224192"],
+    ["time-micros", 2n ** 60n, 2n ** 60n],
+  ])("decodes the %s %s to %s, which encodes to the same number", (logicalType, count, expected) => {
+    const schema = visit(time(logicalType));
+    const strings = avro("s", { schema, encoding });
+    const numbers = avro("s", { schema, encoding, times: "number" });
+    expect(strings.decode?.(strings.encode({ at: count }))).toEqual({ at: expected });
+    expect(numbers.decode?.(numbers.encode({ at: expected }))).toEqual({ at: count });
+  });
+
+  const decimal = { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 };
+  test.each<[unknown, unknown]>([
+    [["null", date], day],
+    [{ type: "array", items: ["null", micros] }, [instant, null]],
+    [{ type: "map", values: date }, { due: day }],
+    [[date, micros], day],
+    [[date, micros], instant],
+    [[date, millis], ms],
+    [[micros, "double"], instant],
+    [[micros, "double"], 0.5],
+    [[date, "double"], { int: day }],
+    [[date, "string"], { int: day }],
+    [[date, "string"], day],
+    [[micros, decimal], { long: instant }],
+    [[micros, decimal, { type: "record", name: "Fee", fields: [{ name: "total", type: decimal }] }], { long: instant }],
+  ])("decodes, prints and republishes a value of %j as %j", (type, at) => {
+    const definition = JSON.stringify(visit(type, { name: "id", type: "long" }, { name: "count", type: "int" }));
+    const value = { at, id: 1, count: 2 };
+    const { schema, fromJson } = createAvroJsonEncoder("s", { schema: definition, encoding });
+    expect(schema.decode?.(schema.encode(value))).toEqual(value);
+    const printed = createAvroTextDecoder("s", definition).decode?.(schema.encode(value)) as string;
+    expect(schema.decode?.(schema.encode(fromJson(printed, "dump", true)))).toEqual(value);
+  });
+
+  test("decodes the default of a field that the writer lacks", () => {
+    const { encode, definition = "" } = avro("s", { schema: visit("long"), encoding });
+    const due = { name: "due", type: [date, "string"], default: 20_635 };
+    const reader = avro("s", { schema: visit(micros, due), encoding });
+    const decode = reader.decodeWith?.(definition) ?? reader.decode;
+    expect(decode?.(encode({ at: ms * 1_000 }))).toEqual({ at: instant, due: { int: day } });
+  });
+
+  test("decodes a stored number that send would reject", () => {
+    const stored = avro("s", { schema: visit("long"), encoding }).encode({ at: ms });
+    const { encode, decode } = avro("s", { schema: visit(micros), encoding });
+    expect(decode?.(stored)).toEqual({ at: "1970-01-21T15:15:00.000000Z" });
+    expect(decode?.(encode(decode(stored)))).toEqual(decode?.(stored));
+  });
+});
+
+test("a decoded time is the one that Date computes, in all of its range", () => {
+  const { encode, decode } = avro("s", { schema: time("local-timestamp-millis"), encoding: "datum" });
+  return check(
+    fc.property(fc.date({ noInvalidDate: true }), (at) => {
+      const text = at.toISOString().slice(0, -1);
+      expect(encode(text)).toEqual(avro("s", { schema: '"long"', encoding: "datum" }).encode(at.getTime()));
+      expect(decode?.(encode(text))).toBe(text);
+    }),
+    100,
+  );
+});
+
+test("plain JSON rejects a time that consumers would read as another branch", () => {
+  const { encode } = avro("s", { schema: ["long", date], encoding: "plain-json" });
+  expect(() => encode(day)).toThrow("int would be read as long");
+});
+
+test("rejects an unknown form of times", () => {
+  expect(() => avro("s", { schema: date, encoding: "datum", times: "date" as never })).toThrow('"times"');
+});
+
+describe("a number in the wrong unit", () => {
+  test.each<[string, number | bigint]>([
+    ["timestamp-millis", ms / 1_000],
+    ["timestamp-millis", 46_204],
+    ["timestamp-micros", ms],
+    ["timestamp-nanos", BigInt(ms) * 1_000n],
+    ["local-timestamp-micros", ms],
+  ])("is rejected for %s: %s", (logicalType, at) => {
+    const type = time(logicalType);
+    for (const field of [type, ["null", type], ["null", "string", type]]) {
+      const { encode } = avro("s", { schema: visit(field), encoding: "datum", times: "number" });
+      expect(() => encode({ at })).toThrow(new RegExp(`at probably uses the wrong unit.*${logicalType}.*; pass a`));
+    }
+  });
+
+  test.each<[string, unknown, number]>([
+    ["timestamp-micros", 0, 0],
+    ["timestamp-millis", -ms / 1_000, -ms / 1_000],
+    ["timestamp-millis", new Date(ms / 1_000), ms / 1_000],
+    ["date", 46_204, 46_204],
+    ["time-micros", ms / 1_000, ms / 1_000],
+  ])("is not suspected for %s: %s", (logicalType, at, count) => {
+    const { encode, decode } = avro("s", { schema: time(logicalType), encoding: "datum", times: "number" });
+    expect(decode?.(encode(at))).toBe(count);
+  });
+});
