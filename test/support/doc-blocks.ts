@@ -16,13 +16,16 @@ export interface Block {
 
 export const pages = (): string[] => globSync(["*.md", "docs/**/*.md", "examples/**/*.md"]).sort();
 
-const sharedImport = 'import { orders } from "./orders.mjs";\n';
+const sharedImport = /^import \{ orders(?: as (\w+))? \} from "\.\/orders\.mjs";\n/m;
 const isSharedModule = ({ name, code }: Block) => name.startsWith("README.md") && code.includes("export const orders");
 
 /** Returns the code blocks of a page. Those that import the README's `orders.mjs` contain its code instead. */
 export function blocksOf(page: string, languages: string | readonly string[] = "ts"): Block[] {
-  const inline = () =>
-    findBlocks("README.md", "ts").find(isSharedModule)?.code.trimStart().replace("export ", "") ?? "";
+  const inline = (_: string, name = "orders") =>
+    findBlocks("README.md", "ts")
+      .find(isSharedModule)
+      ?.code.trimStart()
+      .replace("export const orders", `const ${name}`) ?? "";
   return findBlocks(page, languages)
     .filter((block) => !isSharedModule(block))
     .map((block) => ({ ...block, code: block.code.replace(sharedImport, inline) }));

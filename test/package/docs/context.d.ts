@@ -8,7 +8,6 @@ declare const producer: import("@danube-messaging/client").Producer;
 /** The `send` of a producer whose schema accepts any value. */
 declare const send: import("@danube-messaging/client").Producer<unknown>["send"];
 /** The subscription in docs/consuming.md. */
-declare const billing: import("@danube-messaging/client").Subscription;
 declare const orders: import("@danube-messaging/client").Subscription;
 declare function handle(message: import("@danube-messaging/client").Message): Promise<void>;
 declare function insert(rows: readonly { id: string; order: unknown }[]): Promise<void>;

@@ -22,18 +22,7 @@ for (const file of files) {
   const orders = await danube.subscribe({ topic, subscription: "doctest" });
   const helpers = { handle: async () => {}, insert: async () => {}, isDatabaseDown: () => false };
   const admin = connectAdmin(url);
-  Object.assign(globalThis, {
-    danube,
-    admin,
-    producer,
-    send,
-    orders,
-    billing: orders,
-    order,
-    orderSchema,
-    brokers: [url],
-    ...helpers,
-  });
+  Object.assign(globalThis, { danube, admin, producer, send, orders, order, orderSchema, brokers: [url], ...helpers });
 
   await Promise.race([import(pathToFileURL(file).href), sleep(runMs)]).catch((cause) => {
     throw new Error(`${file} failed`, { cause });

@@ -28,7 +28,7 @@ const example = (name: string, ...args: string[]) => [`examples/${name}.ts`, ...
 const recipe = (page: string, marker: string) => evaluating(codeWith(page, marker));
 const orders = { topic: "orders", subscription: "billing" };
 const batchLoop = `
-  const billing = await danube.subscribe({ topic: "/default/orders", subscription: "billing", deadLetter: "/default/dead" });
+  const orders = await danube.subscribe({ topic: "/default/orders", subscription: "billing", deadLetter: "/default/dead" });
   const insert = (rows) => console.log(JSON.stringify(rows));
   ${codeWith("docs/consuming.md", ".batches(")}`;
 /** Its database is down at first, and then rejects an order that is null. */
