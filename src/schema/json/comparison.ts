@@ -1,9 +1,11 @@
-// Builds the `compare` and `isSame` of a JSON schema, which depend on where its definition comes from.
+// Builds the comparisons of a JSON schema with a registered one, which depend on where its definition comes from.
 
 import { type Comparator, uncorrectedDefinitions } from "../definitions.ts";
 import { areEquivalent } from "./equivalence.ts";
 import { findJsonIncompatibilities } from "./evolution.ts";
 import { ignoringGeneratorQuirks } from "./generator-quirks.ts";
+import { findJsonRejections } from "./rejections.ts";
+import { isAlwaysStripped } from "./stripped-members.ts";
 import { findUndescribedChanges } from "./undescribed-rules.ts";
 
 interface Origin {
@@ -45,4 +47,9 @@ export function createEquivalenceCheck({
     areEquivalent(definition, registered, isZod) || areEquivalent(uncorrected, registered, isZod);
   uncorrectedDefinitions.set(isSame, uncorrected);
   return isSame;
+}
+
+/** `enforced` is the definition that every message of `schema` satisfies, if there is one. */
+export function createRejectionCheck(schema: unknown, enforced = "{}"): (registered: string) => string[] {
+  return (registered) => findJsonRejections(registered, enforced, (path) => isAlwaysStripped(schema, path));
 }

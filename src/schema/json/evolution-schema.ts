@@ -159,6 +159,20 @@ export function valuesOf<T = unknown>(alternative: Alternative, keyword: string)
   return alternative.map((constraints) => constraints[keyword] as T).filter((value) => value !== undefined);
 }
 
+/** Returns the subschemas that apply to the property `name`. */
+export function schemasOf(
+  { properties = {}, patternProperties = {}, additionalProperties }: Constraints,
+  name: string,
+): unknown[] {
+  const byPattern = Object.entries(patternProperties).flatMap(([pattern, schema]) =>
+    matches(pattern, name) ? [schema] : [],
+  );
+  const declared = Object.hasOwn(properties, name) ? [properties[name], ...byPattern] : byPattern;
+  return declared.length > 0 || additionalProperties === undefined || additionalProperties === true
+    ? declared
+    : [additionalProperties];
+}
+
 export function matches(pattern: string, text: string): boolean {
   try {
     return new RegExp(pattern, "u").test(text);

@@ -5,8 +5,8 @@ import {
   type Constraints,
   dereference,
   expandAlternatives,
-  matches,
   parseDefinition,
+  schemasOf,
   valuesOf,
 } from "./evolution-schema.ts";
 import {
@@ -140,20 +140,6 @@ function discriminatorsOf(alternative: Alternative): Map<string, unknown[]> {
     discriminatorCache.set(alternative, discriminators);
   }
   return discriminators;
-}
-
-/** Returns the subschemas that apply to the property `name`. */
-function schemasOf(
-  { properties = {}, patternProperties = {}, additionalProperties }: Constraints,
-  name: string,
-): unknown[] {
-  const byPattern = Object.entries(patternProperties).flatMap(([pattern, schema]) =>
-    matches(pattern, name) ? [schema] : [],
-  );
-  const declared = Object.hasOwn(properties, name) ? [properties[name], ...byPattern] : byPattern;
-  return declared.length > 0 || additionalProperties === undefined || additionalProperties === true
-    ? declared
-    : [additionalProperties];
 }
 
 function compareProperties(compare: Compare, readerSchema: Constraints, writerSchemas: Alternative): Incompatibility[] {

@@ -101,7 +101,7 @@ test.each<[string, AnySchema, AnySchema]>([
   ],
   ["a new Avro symbol, which consumers reject", record(symbols("A")), record(symbols("A", "B"))],
   ["another scale in plain JSON", record(decimal(2), "plain-json"), record(decimal(1), "plain-json")],
-  ["another JSON type, which consumers reject", zod({ id: z.string() }), zod({ id: z.number() })],
+  ["a wider JSON type, which consumers may reject", zod({ id: z.string() }), zod({ id: z.string().nullable() })],
 ])("a producer with %s starts", async (_, registered, schema) => {
   expect(await start(await registryWith(registered), schema)).toBe("started");
 });
