@@ -1,7 +1,8 @@
 import { copyBytes } from "../lib/bytes.ts";
 import { asBytes, classOf, isBytes, isPlainObject } from "../lib/cross-realm.ts";
 import { isRawJson } from "../lib/json.ts";
-import { encode, nothingToPrepare, type SnapshotEncoder } from "../schema/encode.ts";
+import { encode, nothingToPrepare } from "../schema/encode.ts";
+import { internalsOf } from "../schema/internals.ts";
 import type { Schema } from "../schema/schema.ts";
 
 /** A payload as it was when `send` was called. */
@@ -26,7 +27,7 @@ export function capturePayload<T>(
     const bytes = new Uint8Array(encode(schema, payload, maxBytes));
     return { payload, bytes, size: bytes.length };
   }
-  const { snapshot } = schema.encode as SnapshotEncoder;
+  const snapshot = internalsOf(schema, "encode")?.snapshot;
   return copyData(snapshot?.decode ? (snapshot.decode(encode(snapshot, payload, maxBytes)) as T) : payload);
 }
 

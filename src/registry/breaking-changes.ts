@@ -4,6 +4,7 @@ import { DanubeError } from "../errors.ts";
 import { syncResult } from "../lib/user-callbacks.ts";
 import { type Comparator, isSameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
+import { internalsOf } from "../schema/internals.ts";
 import type { Schema } from "../schema/schema.ts";
 import { compareVersions, fetchVersions } from "./compare-versions.ts";
 import { matchesDefinition } from "./definition-match.ts";
@@ -95,7 +96,7 @@ export function comparatorOf(schema: Pick<Schema<never, unknown>, "compare">): C
     }
     return reasons;
   };
-  return Object.assign(compare, { cautious: (schema.compare as Comparator | undefined)?.cautious });
+  return Object.assign(compare, { cautious: internalsOf(schema, "compare")?.cautious });
 }
 
 /** Whether brokers take an Avro definition for the latest version, although producers do not. */

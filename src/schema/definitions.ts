@@ -30,12 +30,6 @@ function extractRawDefinition(parsed: unknown): string | undefined {
   return typeof raw === "string" ? raw : undefined;
 }
 
-/**
- * For an `isSame` function, the JSON Schema as its library generates it, without this client's corrections. Teams
- * register that form by hand, and a client that may not read definitions finds the version by its fingerprint.
- */
-export const uncorrectedDefinitions: WeakMap<object, string> = /* @__PURE__ */ new WeakMap();
-
 /** Lists the reasons why `reader` cannot read data written with `writer`. Throws if it cannot compare them. */
 export interface Comparator {
   (reader: string, writer: string): string[];

@@ -1,6 +1,6 @@
 // Builds the comparisons of a JSON schema with a registered one, which depend on where its definition comes from.
 
-import { type Comparator, uncorrectedDefinitions } from "../definitions.ts";
+import type { Comparator } from "../definitions.ts";
 import { areEquivalent } from "./equivalence.ts";
 import { findJsonIncompatibilities } from "./evolution.ts";
 import { ignoringGeneratorQuirks } from "./generator-quirks.ts";
@@ -43,10 +43,7 @@ export function createEquivalenceCheck({
   uncorrected = definition,
   isZod,
 }: Origin & { definition: string }): (registered: string) => boolean {
-  const isSame = (registered: string) =>
-    areEquivalent(definition, registered, isZod) || areEquivalent(uncorrected, registered, isZod);
-  uncorrectedDefinitions.set(isSame, uncorrected);
-  return isSame;
+  return (registered) => areEquivalent(definition, registered, isZod) || areEquivalent(uncorrected, registered, isZod);
 }
 
 /** `enforced` is the definition that every message of `schema` satisfies, if there is one. */

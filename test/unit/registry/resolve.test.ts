@@ -4,6 +4,7 @@ import { createRegistry } from "../../../src/registry/registry.ts";
 import { createSchemaResolver } from "../../../src/registry/resolve.ts";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { fingerprintOf } from "../../../src/schema/fingerprint.ts";
+import { withInternals } from "../../../src/schema/internals.ts";
 import type { Schema } from "../../../src/schema/schema.ts";
 import { sha256, toCanonicalJson } from "../../../src/testing/schema/json.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
@@ -14,6 +15,8 @@ beforeEach(() => void vi.useRealTimers());
 
 const status = (code: Code, text: string) => new CallFailure("status", text, { status: code });
 const encode = () => new Uint8Array();
+const compareWithMisreads = (misreads: string[]) =>
+  withInternals({ subject: "orders", encode, compare: () => [] }, { compare: { misreads: () => misreads } }).compare;
 const wrapped = (definition: string) =>
   new TextEncoder().encode(JSON.stringify({ JsonSchema: { raw_schema: definition, fingerprint: "f" } }));
 
@@ -204,7 +207,7 @@ describe.each([Code.NotFound, Code.PermissionDenied, Code.Unimplemented])("if Ge
   }
 
   test("a producer of an older version starts without the check for misread values", async () => {
-    const compare = Object.assign(() => [], { misreads: () => ["misread"] });
+    const compare = compareWithMisreads(["misread"]);
     expect(await withoutHistory().resolve({ definition: '{"a":1}', compare })).toMatchObject({ version: 1 });
   });
 
@@ -268,7 +271,7 @@ describe("a subject that does not exist", () => {
 describe("evolve", () => {
   test("does not fetch the version that it has just added", async () => {
     const { resolve, count } = registryOf('{"a":1}');
-    const compare = Object.assign(() => [], { misreads: () => [] });
+    const compare = compareWithMisreads([]);
     expect(await resolve({ register: "evolve", definition: '{"b":1}', compare })).toMatchObject({ version: 2 });
     expect(count("getSchema")).toBe(0);
   });
