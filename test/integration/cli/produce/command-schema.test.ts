@@ -263,3 +263,12 @@ test("compares a .proto file with the registered text, and refuses moved fields"
   expect((await produceWith(moved, "--register", "evolve")).stderr).toContain("SCHEMA_INCOMPATIBLE");
   expect(texts(topic)).toHaveLength(2);
 });
+
+test("refuses a --schema-file whose every line the registered version would reject", async () => {
+  const [topic, subject] = [newTopic(), newSubject()];
+  const optionsFor = async (type: string) => ["--schema", `json:${subject}`, "--schema-file", await file({ type })];
+  expect((await produce(topic, await optionsFor("number"), ["1"])).code).toBe(0);
+  const { code, stderr } = await produce(topic, await optionsFor("string"), ['"2"']);
+  expect(stderr).toContain("would reject every message of this producer (written as string, read as number)");
+  expect([code, texts(topic)]).toEqual([1, ["1"]]);
+});
