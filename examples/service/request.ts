@@ -8,7 +8,7 @@ import { type Order, schema } from "./config.ts";
 const maxBodyBytes = 1024 * 1024;
 
 /**
- * Resolves with the schema's input, which is what you publish. Consumers would transform a parsed order a second time.
+ * Resolves with the schema's input, which is what you publish. A transform could make a parsed order an invalid input.
  * Rejects if the body is not an order. Discards the rest of a large body, so that its caller gets the response.
  */
 export async function readInput(request: IncomingMessage): Promise<object | 413> {

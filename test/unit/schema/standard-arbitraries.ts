@@ -149,7 +149,7 @@ const invalidRow: Shape = () => fc.record({ key: strings, extra });
 export const grammarsWithExtras: Record<string, Grammar> = {
   zod: {
     leaves: [
-      [strings, "z.string()", "z.string().transform((text) => text + '!')"],
+      [strings, "z.string()", "z.string().transform((text) => text.padEnd(5, '!'))"],
       [fc.record({ extra }), "z.unknown()", "z.object({})"],
     ],
     containers: [
@@ -158,6 +158,7 @@ export const grammarsWithExtras: Record<string, Grammar> = {
         "z.object({ a: $a, b: $b })",
         "z.looseObject({ a: $a, b: $b })",
         "z.object({ a: $a, b: $b }).transform(({ a, b }) => ({ moved: [a, b] }))",
+        "z.object({ a: $a, b: $b, extra: z.string().optional() }).transform(({ extra, ...row }) => row)",
         "z.object({ a: $a }).and(z.object({ b: $b }))",
         "z.looseObject({}).pipe(z.object({ a: $a, b: $b }))",
         "z.preprocess((row) => ({ ...row, c: row?.key }), z.object({ a: $a, b: $b, c: z.string() }))",
@@ -187,7 +188,7 @@ export const grammarsWithExtras: Record<string, Grammar> = {
   },
   valibot: {
     leaves: [
-      [strings, "v.string()", "v.pipe(v.string(), v.transform((text) => text + '!'))"],
+      [strings, "v.string()", "v.pipe(v.string(), v.transform((text) => text.padEnd(5, '!')))"],
       [fc.record({ extra }), "v.unknown()", "v.object({})"],
     ],
     containers: [
@@ -221,7 +222,7 @@ export const grammarsWithExtras: Record<string, Grammar> = {
   },
   arktype: {
     leaves: [
-      [strings, "type('string')", "type('string').pipe((text) => text + '!')"],
+      [strings, "type('string')", "type('string').pipe((text) => text.padEnd(5, '!'))"],
       [fc.record({ extra }), "type('unknown')", "type({ '+': 'delete', 'c?': 'string' })"],
     ],
     containers: [

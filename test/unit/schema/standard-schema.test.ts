@@ -105,11 +105,11 @@ test.each([
   ["a bigint", z.bigint(), 1n],
   ["a string", z.string(), "a"],
 ])("applies a preprocess function that modifies its argument once, beside %s", (_, member, other) => {
-  const toCents = (order: { price: number }) => Object.assign(order, { price: 100 * order.price });
+  const toCents = (order: { price: number }) => Object.assign(order, { price: `${100 * order.price}` });
   const { encode, decode } = json("orders", {
-    schema: z.preprocess(toCents, z.object({ price: z.number(), other: member })),
+    schema: z.preprocess(toCents, z.object({ price: z.string(), other: member })),
   });
-  expect(decode?.(encode({ price: 2, other } as never))).toEqual({ price: 200, other });
+  expect(decode?.(encode({ price: 2, other } as never))).toEqual({ price: "200", other });
 });
 
 test.each([

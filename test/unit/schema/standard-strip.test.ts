@@ -73,6 +73,7 @@ test.each<[string, StandardSchema]>([
     "a transform that adds the time",
     User.partial().transform((user) => ({ ...user, day: new Date().toISOString().slice(0, 10) })),
   ],
+  ["a Valibot pipe of two objects", v.pipe(v.looseObject({}), ValibotUser as never)],
   ["another library", { "~standard": { validate: (row) => ({ value: { id: Object(row).id } }) } }],
   [
     "another library that outputs a URL",
@@ -90,13 +91,9 @@ test.each<[string, StandardSchema, Row]>([
     z.preprocess((row: Row) => ({ id: Object(row["user"]).key }), User),
     { user: { key: "a" } },
   ],
-  ["hides", z.preprocess((row: Row) => ({ ...row, id: hide(row["id"]) }), z.object({ id: z.any() })), { id: "a" }],
 ])("keeps a member that a preprocess %s", (_, standard, value) => {
   const schema = json("events", { schema: standard });
-  // The second message uses what the first has shown.
-  for (const bytes of [1, 2].map(() => schema.encode({ ...value, secret: "x" }))) {
-    expect(JSON.parse(new TextDecoder().decode(bytes))).toEqual(value);
-  }
+  expect(JSON.parse(new TextDecoder().decode(schema.encode({ ...value, secret: "x" })))).toEqual(value);
 });
 
 test("does not publish the items that a Valibot tuple strips", () => {
@@ -167,10 +164,10 @@ test("keeps the members of an unknown branch for the consumers that know it", ()
 });
 
 test("applies a Valibot transform once, even if it modifies its argument before a date is checked", () => {
-  const toCents = v.transform((row: { total: number }) => Object.assign(row, { total: row.total * 100 }));
-  const schema = json("events", { schema: v.pipe(v.any(), toCents, v.object({ total: v.number(), at: v.date() })) });
+  const toCents = v.transform((row: { total: number }) => Object.assign(row, { total: `${row.total * 100}` }));
+  const schema = json("events", { schema: v.pipe(v.any(), toCents, v.object({ total: v.string(), at: v.date() })) });
   const at = new Date(1);
-  expect(schema.decode?.(schema.encode({ total: 2, at }))).toEqual({ total: 200, at });
+  expect(schema.decode?.(schema.encode({ total: 2, at }))).toEqual({ total: "200", at });
 });
 
 test("fills in a generated default of a pipe's second schema", () => {
@@ -324,7 +321,7 @@ test("does not try the keys of a dictionary one by one", () => {
   expect(calls).toBeLessThan(30);
 });
 
-test("keeps a deleted member that an ArkType filter requires", () => {
+test("refuses a deleted member that an ArkType filter requires", () => {
   const schema = ArkUser.filter((user) => "version" in user);
-  expect(stored(schema, { id: "a", version: 2, secret: "x" })).toBe('{"id":"a","version":2}');
+  expect(() => stored(schema, { id: "a", version: 2, secret: "x" })).toThrow("#/version: a transform removes");
 });

@@ -1,0 +1,44 @@
+import { type Container, type Path, valueAt } from "../values.ts";
+
+/** Sets a member. Without a `value`, it removes the member from the JSON. */
+export interface Edit {
+  readonly path: Path;
+  readonly value?: unknown;
+}
+
+export const keyOf = (path: Path): string => path.at(-1) ?? "";
+
+/** Identifies a member by its path without array indexes, so that all items of an array share a name. */
+export function nameOf(root: unknown, path: Path): string {
+  return JSON.stringify(path.filter((_, i) => !Array.isArray(valueAt(root, path.slice(0, i)))));
+}
+
+/** Whether one of the paths leads into the other. */
+export function overlaps(a: Path, b: Path): boolean {
+  return a.every((key, i) => i >= b.length || key === b[i]);
+}
+
+/** Copies only the containers that change. */
+export function applyEdits(source: unknown, edits: readonly Edit[]): unknown {
+  const root: Container = { source };
+  const copies = new Set<unknown>();
+
+  function copyAt(parent: Container, key: string): Container {
+    const child = parent[key] as Container;
+    const copy = copies.has(child) ? child : ((Array.isArray(child) ? [...child] : { ...child }) as Container);
+    copies.add(copy);
+    set(parent, key, copy);
+    return copy;
+  }
+
+  for (const { path, value } of edits) {
+    const keys = ["source", ...path];
+    set(keys.slice(0, -1).reduce(copyAt, root), keyOf(keys), value);
+  }
+  return root["source"];
+}
+
+/** Unlike an assignment, this cannot replace a prototype. */
+function set(parent: Container, key: string, value: unknown): void {
+  Object.defineProperty(parent, key, { value, enumerable: true, writable: true, configurable: true });
+}

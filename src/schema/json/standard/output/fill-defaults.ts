@@ -1,0 +1,95 @@
+import { stringifyWithBigints } from "../../../../lib/json.ts";
+import { hasCurrentTime, isGenerated } from "../defaults.ts";
+import { isContainer, type Path, valueAt } from "../values.ts";
+import { type Edit, keyOf, overlaps } from "./edits.ts";
+import type { Publication } from "./publication.ts";
+
+/** `shownAt` is its path in the output. */
+interface Default extends Edit {
+  readonly shownAt: Path;
+}
+
+/**
+ * Publishes the generated defaults, so that every consumer and delivery has the same values. Constant ones are left to
+ * consumers, because a topic may enforce an older definition that does not allow the member.
+ */
+export function fillDefaults(publication: Publication): void {
+  const { trials } = publication;
+  let defaults = findDefaults(publication);
+  while (defaults.length > 0) {
+    const trial = trials.try(
+      defaults,
+      defaults.map(({ shownAt }) => shownAt),
+    );
+    if (trials.keep(trial)) {
+      return;
+    }
+    // A default that a transform follows does not read back.
+    const hasFailed = ({ path, shownAt }: Default) =>
+      trial.failures.some((failure) => overlaps(failure, path) || overlaps(failure, shownAt));
+    defaults = defaults.some(hasFailed) ? defaults.filter((edit) => !hasFailed(edit)) : [];
+  }
+}
+
+function findDefaults({ source, isStripped, declarations, changes, census, trials }: Publication): Default[] {
+  const { optional } = declarations;
+  const isRenaming = !isStripped || changes.removed.length > 0;
+  const overwritten = new Map<string, boolean>();
+  let secondOutput: unknown;
+
+  function looksGenerated({ path, value }: Edit): boolean {
+    const constants = optional.get(keyOf(path));
+    if (constants?.includes(stringifyWithBigints(value) as string)) {
+      return false;
+    }
+    // Two evaluations do not show a time that is far from now, or a slow counter.
+    if (constants && !isRenaming && !isContainer(value)) {
+      return true;
+    }
+    if (census.isFromInput(value)) {
+      return false;
+    }
+    secondOutput ??= trials.repeat();
+    return isGenerated(value, valueAt(secondOutput, path));
+  }
+
+  /** Whether a transform sets the member to the current time even if the input has it, which a default does not. */
+  function isOverwritten({ path }: Edit): boolean {
+    const key = keyOf(path);
+    if (!overwritten.has(key)) {
+      overwritten.set(
+        key,
+        (!optional.has(key) || isRenaming) && hasCurrentTime(valueAt(trials.probe(path).value, path)),
+      );
+    }
+    return overwritten.get(key) === true;
+  }
+
+  /** Finds the missing member from which a change of case has made this one, as `created_at` for `createdAt`. */
+  function findFormerPath({ path }: Edit): Path | undefined {
+    const name = [...optional.keys()].find((name) => name !== keyOf(path) && fold(name) === fold(keyOf(path)));
+    const former = name === undefined ? undefined : [...path.slice(0, -1), name];
+    return former && valueAt(source, former) === undefined ? former : undefined;
+  }
+
+  return changes.added
+    .filter(isData)
+    .filter(looksGenerated)
+    .flatMap((edit): Default[] => {
+      const path = findFormerPath(edit) ?? (isOverwritten(edit) ? undefined : edit.path);
+      return path ? [{ path, value: edit.value, shownAt: edit.path }] : [];
+    });
+}
+
+function fold(name: string): string {
+  return name.replaceAll(/[-_]/g, "").toLowerCase();
+}
+
+/** A transform may also add a function, or a value that is cyclic. */
+function isData({ value }: Edit): boolean {
+  try {
+    return stringifyWithBigints(value) !== undefined;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,25 @@
+import type { Path } from "../values.ts";
+import { type Census, scalarsOf } from "./census.ts";
+import type { Changes } from "./changes.ts";
+import type { Declarations } from "./declarations.ts";
+import type { Trials } from "./trials.ts";
+
+/** The state of the choice for one message. */
+export interface Publication {
+  /** The value that was passed to `send`, without the members that the schema's definition strips. */
+  readonly source: unknown;
+  /** Whether that definition shows all that is stripped. A function such as `preprocess` hides it. */
+  readonly isStripped: boolean;
+  readonly declarations: Declarations;
+  readonly changes: Changes;
+  readonly census: Census;
+  readonly trials: Trials;
+  refuse(path: Path, problem: string): Error;
+}
+
+/** Whether a value has only scalars that are blank, or among the few that the schema itself lists. */
+export function isPublic({ declarations }: Publication, value: unknown): boolean {
+  return scalarsOf(value).every(
+    (scalar) => scalar === null || scalar === "" || typeof scalar === "boolean" || declarations.literals.has(scalar),
+  );
+}
