@@ -11,7 +11,7 @@ const maxBodyBytes = 1024 * 1024;
  * Resolves with the schema's input, which is what you publish. A transform could make a parsed order an invalid input.
  * Rejects if the body is not an order. Discards the rest of a large body, so that its caller gets the response.
  */
-export async function readInput(request: IncomingMessage): Promise<object | 413> {
+export async function readInput(request: IncomingMessage): Promise<object | 413 | 500> {
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of request) {
@@ -20,8 +20,15 @@ export async function readInput(request: IncomingMessage): Promise<object | 413>
   }
   if (size > maxBodyBytes) return 413;
   const input = JSON.parse(new TextDecoder().decode(Buffer.concat(chunks)), keepDigits);
-  parseOrder(input);
-  return input;
+  try {
+    parseOrder(input);
+    return input;
+  } catch (error) {
+    // This throws too if the caller is at fault. Otherwise, the schema has a transform that `send` refuses.
+    schema.decode?.(Buffer.from(JSON.stringify(input)));
+    console.error(`a valid order cannot be published: ${(error as Error).message}`);
+    return 500;
+  }
 }
 
 /** Returns the order as consumers receive it. Unlike `Order.parse`, this reads a bigint or a date from a string. */

@@ -8,7 +8,7 @@ import { startProgram } from "../../support/example-project.ts";
 import { freePort } from "../../support/external-programs.ts";
 import { startPostgres } from "../../support/postgres.ts";
 
-const fields = `total: z.number().transform((euros) => euros * 100), account: z.bigint(), gift: z.stringbool(),
+const fields = `total: z.string().transform((euros) => Number(euros) * 100), account: z.bigint(), gift: z.stringbool(),
   reference: z.uuid().default(() => crypto.randomUUID()),`;
 
 test("an order is transformed once, a repeated one is accepted, and a different one is a conflict", async () => {
@@ -30,7 +30,7 @@ test("an order is transformed once, a repeated one is accepted, and a different 
   const port = String(await freePort());
   await start("publisher.ts", port).prints("accepting");
   const post = async (body: string) => (await fetch(`http://127.0.0.1:${port}`, { method: "POST", body })).status;
-  const order = '{"id":"o-1","customer":"c","total":12.5,"account":9007199254740993,"gift":"no","secret":"hunter2"}';
+  const order = '{"id":"o-1","customer":"c","total":"12.5","account":9007199254740993,"gift":"no","secret":"hunter2"}';
   const reordered = order.replace('"id":"o-1",', "").replace("}", ', "id": "o-1"}');
   const other = order.replace("993", "992");
 

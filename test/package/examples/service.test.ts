@@ -107,17 +107,29 @@ test("a consumer is not ready until it can use its database", async () => {
 
 test.for(runtimes)("%s: the consumer receives each transform, bigint and string boolean once", async (runtime) => {
   const { broker, env, start, release } = await setUp(runtime);
-  const fields = "total: z.number().transform((euros) => euros * 100), account: z.bigint(), gift: z.stringbool(),";
+  const fields =
+    "total: z.string().transform((euros) => Number(euros) * 100), account: z.bigint(), gift: z.stringbool(),";
   release("config.ts", "total: z.number(),", fields);
   release("billing.ts", "await saveInvoice(", "console.error(String([payload.account + 1n, payload.gift])); $&");
   await (await start("deploy")).result;
   const [consumer, { statusOf }] = await Promise.all([start("consumer"), start("publisher")]);
-  const body = '{"id":"o-1","customer":"c","total":12.5,"account":9007199254740993,"gift":"no"}';
+  const body = '{"id":"o-1","customer":"c","total":"12.5","account":9007199254740993,"gift":"no"}';
   expect(await statusOf("/orders", { method: "POST", body })).toBe(202);
   await broker.acknowledged("/store/orders", "billing", timeoutMs);
   using database = new DatabaseSync(env.DATABASE_FILE);
   expect(database.prepare("SELECT total FROM invoices").all()).toMatchObject([{ total: 1250 }]);
   await expect.poll(consumer.stderr).toBe("9007199254740994,false\n");
+});
+
+test("an order that only the schema's transform makes unpublishable is logged, and is no 400", async () => {
+  const { start, release } = await setUp("node");
+  release("config.ts", "total: z.number(),", "total: z.number().transform((euros) => euros * 100),");
+  await (await start("deploy")).result;
+  const { statusOf, stderr } = await start("publisher");
+  const post = (total: unknown) =>
+    statusOf("/", { method: "POST", body: JSON.stringify({ id: "o", customer: "c", total }) });
+  expect([await post("1"), await post(1)]).toEqual([400, 500]);
+  await expect.poll(stderr).toContain("#/total: a transform");
 });
 
 test("a repeated order is billed once, and a different order with its ID becomes a dead letter", async () => {
