@@ -113,6 +113,24 @@ test.each<[...Case, expected: unknown]>([
     { version: 1, total: 3 },
     { version: 2, cents: 300 },
   ],
+  [
+    "a stripped member that equals a default",
+    z.object({ user: z.preprocess((x) => x, z.object({ id: z.string() })), active: z.boolean().default(true) }),
+    { user: { id: "a", isIll: true } },
+    { user: { id: "a" } },
+  ],
+  [
+    "a stripped member that equals a converted one",
+    z3.object({ user_id: z3.string(), count: z3.coerce.number() }).transform(camelCase),
+    { user_id: "u", count: "3", risk: 3 },
+    { user_id: "u", count: "3" },
+  ],
+  [
+    "a wide row whose column is named in the output",
+    z3.object({ row: z3.object({}), changed: z3.string() }).transform((event) => ({ ...event, field: event.changed })),
+    { row: wide(40), changed: "key-7" },
+    { row: {}, changed: "key-7" },
+  ],
 ])("publishes the result of %s", (_, schema, value, expected) => {
   expect(stored(schema, value)).toEqual(expected);
 });
@@ -204,6 +222,36 @@ test.each<Case>([
     z.object({ id: z.string() }).transform((row) => ({ ...row, trace: uuid(), at: new Date() })),
     { id: "a" },
   ],
+  [
+    "a filtered list of converted items",
+    z
+      .array(z.object({ id: z.string(), n: z.string().transform(Number) }))
+      .transform((items) => items.filter(({ n }) => n)),
+    [
+      { id: "a", n: "0" },
+      { id: "b", n: "2" },
+    ],
+  ],
+  [
+    "a class with a member of the same name",
+    z
+      .object({ amount: z.number() })
+      .transform(({ amount }) => Object.assign(new Money(0), { amount: toCents(amount) })),
+    { amount: 2 },
+  ],
+  [
+    "an instance whose toJSON hides its members",
+    z
+      .object({ token: z.string().optional() })
+      .transform((parts) => Object.assign(new Money(parts), { toJSON: () => "***" })),
+    { token: "t" },
+  ],
+  [
+    "a placeholder",
+    z.object({ note: z.string().transform((text) => (text === "N/A" ? undefined : text)) }),
+    { note: "N/A" },
+  ],
+  ["a sum in Zod 3", z3.record(z3.number()).transform((all) => Object.values(all).reduce((a, b) => a + b)), wide(300)],
 ])("publishes the passed value for %s", (_, schema, value) => {
   expect(stored(schema, value)).toEqual(value);
 });
@@ -259,9 +307,20 @@ test.each<[...Case, problem: RegExp]>([
   ],
   [
     "too many members to try",
-    z3.record(z3.number()).transform((all) => Object.values(all).reduce((a, b) => a + b)),
+    z.preprocess((all: Row) => Object.values(all).reduce((sum, n) => sum + n, 0), z.object({}).or(z.number())),
     wide(300),
     /does not show whether it strips/,
+  ],
+  [
+    "a mask in a filtered list of converted items",
+    z
+      .array(z.object({ card: z.string().transform(mask), n: z.string().transform(Number) }))
+      .transform((items) => items.slice(1)),
+    [
+      { card: "", n: "1" },
+      { card: "41111111", n: "2" },
+    ],
+    /#: a transform keeps/,
   ],
 ])("refuses %s", (_, schema, value, problem) => {
   expect(() => stored(schema, value)).toThrow(problem);
@@ -328,6 +387,9 @@ test.each<[string, StandardSchema, boolean]>([
   ["Zod's coercion", z.coerce.string(), false],
   ["Valibot's trim", v.array(v.pipe(v.string(), v.trim())), false],
   ["Valibot's default", v.object({ id: v.optional(v.string(), uuid) }), false],
+  ["ArkType", type({ id: "string" }), true],
+  ["ArkType's trim", type({ id: "string.trim" }), false],
+  ["ArkType's default", type({ id: "string = 'a'" }).array(), false],
   ["another library", z3.string(), false],
 ])("only a schema that cannot change a value skips the comparison: %s", (_, schema, isPlain) => {
   expect(isPlainSchema(schema)).toBe(isPlain);

@@ -1,4 +1,5 @@
-import { isContainer } from "../values.ts";
+import { classOf } from "../../../../lib/cross-realm.ts";
+import { isContainer, type Path, valueAt } from "../values.ts";
 
 /**
  * Counts the scalars and keys of a schema's input and output. That shows, without running the schema again, which values
@@ -6,11 +7,14 @@ import { isContainer } from "../values.ts";
  */
 export class Census {
   /** Whether a comparison sees all of the output, unlike that of a closure or of a class, which may have private fields. */
-  isOutputVisible = true;
+  isOutputVisible: boolean;
   /** How much more often each scalar or key occurs in the input. */
   readonly #surplus = new Map<unknown, number>();
 
-  constructor(input: unknown, output: unknown) {
+  /** @param converted The paths of the input's objects that have become something else. */
+  constructor(input: unknown, output: unknown, converted: readonly Path[]) {
+    // A `toJSON` method may hide the members too.
+    this.isOutputVisible = !converted.some((path) => isOpaqueInstance(valueAt(output, path)));
     const count = (step: number) => (token: unknown) => this.#surplus.set(token, this.#of(token) + step);
     forEachToken(input, count(1), count(1));
     forEachToken(output, count(-1), count(-1), () => (this.isOutputVisible = false));
@@ -63,15 +67,19 @@ function forEachToken(root: unknown, onScalar: Listener, onKey?: Listener, onIns
     if (value instanceof Map || value instanceof Set) {
       return [...value];
     }
-    if (!isContainer(value)) {
+    if (isOpaqueInstance(value)) {
       onInstance?.(value);
-    } else if (onKey && isDictionary(value)) {
+    } else if (onKey && isContainer(value) && isDictionary(value)) {
       Object.keys(value).forEach((key) => void onKey(key));
     }
     return Object.values(value).filter((member) => member !== undefined);
   }
 
   visit(root);
+}
+
+function isOpaqueInstance(value: unknown): boolean {
+  return Object(value) === value && !isContainer(value) && !/^(Date|Map|Set|RegExp|URL|\w+Array)$/.test(classOf(value));
 }
 
 const maxFields = 32;

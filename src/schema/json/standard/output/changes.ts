@@ -29,8 +29,8 @@ export function findChanges(source: unknown, output: unknown, fallbacks: unknown
       }
     } else if (Array.isArray(before) && Array.isArray(after)) {
       visitItems(before, after, marks);
-    } else if (!Array.isArray(before) && classOf(after) === "Object") {
-      visitProperties(before, after as Container, marks);
+    } else if (!Array.isArray(before) && !Array.isArray(after) && isContainer(after)) {
+      visitProperties(before, after, marks);
     } else {
       changes.converted.push([...path]);
     }

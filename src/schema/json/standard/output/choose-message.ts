@@ -9,17 +9,18 @@ import { fillDefaults } from "./fill-defaults.ts";
 import type { Publication } from "./publication.ts";
 import { removeMembers } from "./remove-members.ts";
 import { replaceValues } from "./replace-values.ts";
-import { type Candidate, Trials, type Validator } from "./trials.ts";
+import { checkRemainingMembers, mayRename } from "./required-members.ts";
+import { type Delivered, Trials, type Validator } from "./trials.ts";
 
 export interface SentValue extends Pick<Publication, "source" | "isStripped" | "declarations" | "refuse"> {
   /** The valid message for `source`. */
-  readonly original: Candidate;
+  readonly original: Delivered;
   /** Returns a copy of `source` that marks the values which a `catch` replaces. */
   markFallbacks(): unknown;
 }
 
 /** Returns the message to publish, or throws the refusal. */
-export function chooseMessage(validator: Validator, sent: SentValue): Candidate {
+export function chooseMessage(validator: Validator, sent: SentValue): Delivered {
   const { source, original } = sent;
   if (isSameData(source, original.value)) {
     return original;
@@ -29,10 +30,18 @@ export function chooseMessage(validator: Validator, sent: SentValue): Candidate 
     return original;
   }
   const trials = new Trials(validator, source, original);
-  const publication: Publication = { ...sent, changes, trials, census: new Census(source, original.value) };
+  const publication: Publication = {
+    ...sent,
+    changes,
+    trials,
+    census: new Census(source, original.value, changes.converted),
+  };
   fillDefaults(publication);
   if (!replaceValues(publication)) {
-    removeMembers(publication);
+    let isRenaming: boolean | undefined;
+    const checkRenaming = () => (isRenaming ??= mayRename(publication));
+    removeMembers(publication, checkRenaming);
+    checkRemainingMembers(publication, checkRenaming);
   }
   return trials.candidate;
 }

@@ -13,9 +13,13 @@ export function nameOf(root: unknown, path: Path): string {
   return JSON.stringify(path.filter((_, i) => !Array.isArray(valueAt(root, path.slice(0, i)))));
 }
 
-/** Whether one of the paths leads into the other. */
-export function overlaps(a: Path, b: Path): boolean {
-  return a.every((key, i) => i >= b.length || key === b[i]);
+/** Returns a test of whether a path leads into one of `paths`, or the reverse. */
+export function overlapping(paths: readonly Path[]): (path: Path) => boolean {
+  const prefixesOf = (path: Path) => ["", ...path].map((_, length) => JSON.stringify(path.slice(0, length)));
+  const whole = new Set(paths.map((path) => JSON.stringify(path)));
+  const prefixes = new Set(paths.flatMap(prefixesOf));
+  return (path) =>
+    whole.size > 0 && (prefixes.has(JSON.stringify(path)) || prefixesOf(path).some((prefix) => whole.has(prefix)));
 }
 
 /** Copies only the containers that change. */

@@ -1,7 +1,7 @@
 import { stringifyWithBigints } from "../../../../lib/json.ts";
 import { hasCurrentTime, isGenerated } from "../defaults.ts";
 import { isContainer, type Path, valueAt } from "../values.ts";
-import { type Edit, keyOf, overlaps } from "./edits.ts";
+import { type Edit, keyOf, overlapping } from "./edits.ts";
 import type { Publication } from "./publication.ts";
 
 /** `shownAt` is its path in the output. */
@@ -25,8 +25,8 @@ export function fillDefaults(publication: Publication): void {
       return;
     }
     // A default that a transform follows does not read back.
-    const hasFailed = ({ path, shownAt }: Default) =>
-      trial.failures.some((failure) => overlaps(failure, path) || overlaps(failure, shownAt));
+    const isAffected = overlapping(trial.failures);
+    const hasFailed = ({ path, shownAt }: Default) => isAffected(path) || isAffected(shownAt);
     defaults = defaults.some(hasFailed) ? defaults.filter((edit) => !hasFailed(edit)) : [];
   }
 }
@@ -59,7 +59,7 @@ function findDefaults({ source, isStripped, declarations, changes, census, trial
     if (!overwritten.has(key)) {
       overwritten.set(
         key,
-        (!optional.has(key) || isRenaming) && hasCurrentTime(valueAt(trials.probe(path).value, path)),
+        (!optional.has(key) || isRenaming) && hasCurrentTime(valueAt(trials.probe([path]).value, path)),
       );
     }
     return overwritten.get(key) === true;

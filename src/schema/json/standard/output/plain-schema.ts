@@ -1,4 +1,5 @@
 import { hasPart, type StandardSchema, vendorOf } from "../standard-schema.ts";
+import { type ArkNode, hasArkNode } from "../strip/arktype.ts";
 
 const plainZodTypes =
   /^(object|array|tuple|record|union|optional|nullable|nonoptional|readonly|string|number|boolean|null|enum|literal|date|bigint|any|unknown|never)$/;
@@ -7,6 +8,9 @@ const plainZodTypes =
 export function isPlainSchema(schema: StandardSchema): boolean {
   if ("_zod" in schema) {
     return !hasPart(schema, mayChangeInZod);
+  }
+  if (vendorOf(schema) === "arktype" && "internal" in schema) {
+    return !hasArkNode(schema.internal as ArkNode, mayChangeInArkType);
   }
   return vendorOf(schema) === "valibot" && "kind" in schema && !hasPart(schema, mayChangeInValibot);
 }
@@ -21,4 +25,8 @@ function mayChangeInZod(part: unknown): boolean {
 function mayChangeInValibot(part: unknown): boolean {
   const { kind, type, fallback, default: defaultValue } = Object(part);
   return kind === "transformation" || type === "lazy" || (fallback ?? defaultValue) !== undefined;
+}
+
+function mayChangeInArkType({ kind, inner }: ArkNode): boolean {
+  return kind === "morph" || "default" in inner || "defaultables" in inner;
 }

@@ -1,5 +1,7 @@
-import { valueAt } from "../values.ts";
-import { type Edit, overlaps } from "./edits.ts";
+import { classOf } from "../../../../lib/cross-realm.ts";
+import { isContainer, memberOf, valueAt } from "../values.ts";
+import type { Census } from "./census.ts";
+import { type Edit, overlapping } from "./edits.ts";
 import { isPublic, type Publication } from "./publication.ts";
 import type { Trial } from "./trials.ts";
 
@@ -25,7 +27,7 @@ export function replaceValues(publication: Publication): boolean {
   if (trials.keep(trials.tryOutput(changes.replaced.map(({ path }) => path)))) {
     return true;
   }
-  const culprit = paths.find((path) => trial.failures.some((failure) => overlaps(path, failure)));
+  const culprit = paths.find(overlapping(trial.failures));
   throw refuse(culprit ?? paths[0] ?? [], unrepeatable);
 }
 
@@ -37,11 +39,38 @@ function chooseEdits(publication: Publication): readonly Edit[] {
   const { source, changes, census, trials } = publication;
   const isClosed = (value: unknown) => !Array.isArray(value) && isPublic(publication, value);
   const essential = changes.replaced.filter(
-    ({ path, value }) => !census.isFromInput(value) && !isClosed(valueAt(source, path)),
+    ({ path, value }) => hasNewValue(census, valueAt(source, path), value) && !isClosed(valueAt(source, path)),
   );
   if (essential.length === changes.replaced.length) {
     return essential;
   }
   const isInvalid = ({ candidate }: Trial) => candidate.violation !== undefined;
   return isInvalid(trials.tryOutput([])) || isInvalid(trials.try(changes.replaced)) ? essential : changes.replaced;
+}
+
+/** Whether a member has kept its name and type, and has a value that the input lacks. Items may have moved. */
+function hasNewValue(census: Census, before: unknown, after: unknown): boolean {
+  const differs = (forms: readonly unknown[], value: unknown): boolean => {
+    const similar = forms.filter((form) => classOf(form) === classOf(value));
+    if (similar.length === 0 || !isContainer(value)) {
+      return similar.length > 0 && !census.isFromInput(value);
+    }
+    if (Array.isArray(value)) {
+      const items = onePerShape(similar.flat());
+      return value.some((item) => differs(items, item));
+    }
+    return Object.entries(value).some(([key, member]) =>
+      differs(
+        similar.map((form) => memberOf(form, key)),
+        member,
+      ),
+    );
+  };
+  return differs([before], after);
+}
+
+function onePerShape(items: readonly unknown[]): unknown[] {
+  const shapeOf = (item: unknown) =>
+    isContainer(item) ? String(Object.entries(item).map(([key, member]) => [key, classOf(member)])) : classOf(item);
+  return [...new Map(items.map((item) => [shapeOf(item), item])).values()];
 }

@@ -2,23 +2,24 @@ import { isTypeError } from "../../../../lib/cross-realm.ts";
 import { issuePaths } from "../issues.ts";
 import type { ValidationResult } from "../standard-schema.ts";
 import { findDifferences, type Path, valueAt } from "../values.ts";
-import { applyEdits, type Edit, overlaps } from "./edits.ts";
+import { scalarsOf } from "./census.ts";
+import { applyEdits, type Edit, overlapping } from "./edits.ts";
 
 /** A message, and the result of validating it as a consumer would. */
-export interface Candidate extends ValidationResult {
+export interface Delivered extends ValidationResult {
   readonly text: string;
 }
 
 export interface Validator {
   /** Serializes a value, and validates the result. */
-  deliver(value: unknown): Candidate;
+  deliver(value: unknown): Delivered;
   /** Validates parsed JSON, which may contain any value. */
   check(input: unknown): ValidationResult;
 }
 
 export interface Trial {
   readonly value: unknown;
-  readonly candidate: Candidate;
+  readonly candidate: Delivered;
   /** Where the candidate is invalid, or gives consumers another output. Empty if it can be published. */
   readonly failures: readonly Path[];
 }
@@ -32,7 +33,7 @@ const marker = Symbol();
 export class Trials {
   /** The value with the edits that have been kept. */
   value: unknown;
-  candidate: Candidate;
+  candidate: Delivered;
   /** The schema's output for the value that was passed to `send`. */
   readonly output: unknown;
   readonly #validator: Validator;
@@ -41,7 +42,7 @@ export class Trials {
   readonly #noise = new Set<string>();
   #roundsLeft = confirmationRounds;
 
-  constructor(validator: Validator, source: unknown, original: Candidate) {
+  constructor(validator: Validator, source: unknown, original: Delivered) {
     this.#validator = validator;
     this.#source = source;
     this.value = source;
@@ -58,7 +59,7 @@ export class Trials {
       return { value, candidate, failures: paths.length > 0 ? paths : [[]] };
     }
     const differences = findDifferences(candidate.value, this.output);
-    const isFixed = (path: Path) => fixed.some((other) => overlaps(path, other));
+    const isFixed = overlapping(differences.length > 0 ? fixed : []);
     const failures = [
       ...differences.filter(isFixed),
       ...this.#withoutNoise(differences.filter((path) => !isFixed(path))),
@@ -98,16 +99,28 @@ export class Trials {
 
   /** Whether the message is valid with this member, which may be any value. */
   accepts(edit: Edit): boolean {
-    return this.#checkWith(edit).violation === undefined;
+    return this.#checkWith([edit]).violation === undefined;
   }
 
-  /** Validates the message with a member that only an undeclared or untyped name accepts. */
-  probe(path: Path): ValidationResult {
-    return this.#checkWith({ path, value: marker });
+  /** Validates the message with values that only an undeclared or untyped member accepts. */
+  probe(paths: readonly Path[]): ValidationResult {
+    return this.#checkWith(paths.map((path) => ({ path, value: marker })));
+  }
+
+  /** Returns how many of these members the schema validates or passes on, under whatever name. */
+  countSeen(paths: readonly Path[]): number {
+    const { violation, issues, value } = this.probe(paths);
+    if (violation === undefined) {
+      return scalarsOf(value).filter((scalar) => scalar === marker).length;
+    }
+    // A function that throws has seen at least one.
+    const reported = issuePaths(issues ?? []);
+    const parents = new Set(reported.flatMap((path) => path.map((_, length) => String(path.slice(0, length)))));
+    return Math.max(1, new Set(reported.map(String).filter((path) => !parents.has(path))).size);
   }
 
   /** An output may hold what JSON cannot represent, such as a cycle. */
-  #deliverEdited(value: unknown): Candidate {
+  #deliverEdited(value: unknown): Delivered {
     try {
       return this.#validator.deliver(value);
     } catch (error) {
@@ -118,8 +131,8 @@ export class Trials {
     }
   }
 
-  #checkWith(edit: Edit): ValidationResult {
-    return this.#validator.check(applyEdits(JSON.parse(this.candidate.text), [edit]));
+  #checkWith(edits: readonly Edit[]): ValidationResult {
+    return this.#validator.check(applyEdits(JSON.parse(this.candidate.text), edits));
   }
 
   /** Trials share the rounds, but each gets one, because the time may have changed since the last. */
