@@ -27,7 +27,7 @@ export function startExample(app: Application, host: Host): RunningExample {
   const process = Object.assign(new EventEmitter(), { env: host.env, exit: () => app.kill() });
   let onRequest: (request: object, response: object) => void;
   const imports = {
-    "@danube-messaging/client": { json: app.modules.json, connect: host.connect },
+    "@danube-messaging/client": { ...app.modules, connect: host.connect },
     "@danube-messaging/client/admin": { connectAdmin: app.modules.connectAdmin },
     "./database.ts": { checkDatabase: async () => {}, ...host.database },
     "node:fs/promises": { readFile: async () => host.readTokenFile() },
