@@ -65,7 +65,7 @@ async function setMissingPolicies(admin: Admin, { topic, subscriptions }: Desire
   }
 }
 
-/** A broker stores its default when the first consumer subscribes, so nobody has chosen it. */
+/** A broker stores its default when the first consumer subscribes, so it is not an operator's choice. */
 function isBrokerDefault(policy: FailurePolicy): boolean {
   return Object.entries(resolvePolicy({})).every(([key, value]) => Reflect.get(policy, key) === value);
 }

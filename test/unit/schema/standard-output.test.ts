@@ -343,6 +343,11 @@ describe("with a running clock", () => {
       z.object({ id: z.string().default(uuid) }).transform((row) => ({ ...row, at: Date.now() })),
       "id",
     ],
+    [
+      "of a strict object, beside such a time",
+      z.strictObject({ id: z.string().default(uuid) }).transform((row) => ({ ...row, at: Date.now() })),
+      "id",
+    ],
     ["whose name changes case", z.object({ event_id: z.string().default(uuid) }).transform(camelCase), "event_id"],
     [
       "that is a week from now",

@@ -12,14 +12,14 @@ import { replaceValues } from "./replace-values.ts";
 import { checkRemainingMembers, mayRename } from "./required-members.ts";
 import { type Delivered, Trials, type Validator } from "./trials.ts";
 
-export interface SentValue extends Pick<Publication, "source" | "isStripped" | "declarations" | "refuse"> {
+export interface SentValue extends Pick<Publication, "source" | "isStripped" | "declarations" | "rejection"> {
   /** The valid message for `source`. */
   readonly original: Delivered;
   /** Returns a copy of `source` that marks the values which a `catch` replaces. */
   markFallbacks(): unknown;
 }
 
-/** Returns the message to publish, or throws the refusal. */
+/** Returns the message to publish, or throws the rejection. */
 export function chooseMessage(validator: Validator, sent: SentValue): Delivered {
   const { source, original } = sent;
   if (isSameData(source, original.value)) {

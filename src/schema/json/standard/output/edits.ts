@@ -8,9 +8,17 @@ export interface Edit {
 
 export const keyOf = (path: Path): string => path.at(-1) ?? "";
 
-/** Identifies a member by its path without array indexes, so that all items of an array share a name. */
-export function nameOf(root: unknown, path: Path): string {
-  return JSON.stringify(path.filter((_, i) => !Array.isArray(valueAt(root, path.slice(0, i)))));
+/** Groups members by their path without array indexes, so that all items of an array share their members' names. */
+export function groupByName<T>(root: unknown, members: readonly T[], pathOf: (member: T) => Path): [T, ...T[]][] {
+  const groups = new Map<string, [T, ...T[]]>();
+  for (const member of members) {
+    const path = pathOf(member);
+    const name = JSON.stringify(path.filter((_, i) => !Array.isArray(valueAt(root, path.slice(0, i)))));
+    if (!groups.get(name)?.push(member)) {
+      groups.set(name, [member]);
+    }
+  }
+  return [...groups.values()];
 }
 
 /** Returns a test of whether a path leads into one of `paths`, or the reverse. */

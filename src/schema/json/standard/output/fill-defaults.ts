@@ -1,7 +1,7 @@
 import { stringifyWithBigints } from "../../../../lib/json.ts";
 import { hasCurrentTime, isGenerated } from "../defaults.ts";
 import { isContainer, type Path, valueAt } from "../values.ts";
-import { type Edit, keyOf, overlapping } from "./edits.ts";
+import { type Edit, groupByName, keyOf } from "./edits.ts";
 import type { Publication } from "./publication.ts";
 
 /** `shownAt` is its path in the output. */
@@ -14,20 +14,21 @@ interface Default extends Edit {
  * consumers, because a topic may enforce an older definition that does not allow the member.
  */
 export function fillDefaults(publication: Publication): void {
-  const { trials } = publication;
-  let defaults = findDefaults(publication);
-  while (defaults.length > 0) {
-    const trial = trials.try(
-      defaults,
-      defaults.map(({ shownAt }) => shownAt),
+  const { source, trials } = publication;
+  const tryToFill = (defaults: readonly Default[]) =>
+    trials.keep(
+      trials.try(
+        defaults,
+        defaults.map(({ shownAt }) => shownAt),
+      ),
     );
-    if (trials.keep(trial)) {
-      return;
+  const defaults = findDefaults(publication);
+  if (defaults.length > 0 && !tryToFill(defaults)) {
+    // A member that a transform adds does not read back, and nor does a default that a transform follows.
+    const groups = groupByName(source, defaults, ({ path }) => path);
+    for (const group of groups.length > 1 ? groups : []) {
+      tryToFill(group);
     }
-    // A default that a transform follows does not read back.
-    const isAffected = overlapping(trial.failures);
-    const hasFailed = ({ path, shownAt }: Default) => isAffected(path) || isAffected(shownAt);
-    defaults = defaults.some(hasFailed) ? defaults.filter((edit) => !hasFailed(edit)) : [];
   }
 }
 

@@ -14,7 +14,7 @@ export interface Publication {
   readonly changes: Changes;
   readonly census: Census;
   readonly trials: Trials;
-  refuse(path: Path, problem: string): Error;
+  rejection(path: Path, problem: string): Error;
 }
 
 /** Whether a value has only scalars that are blank, or among the few that the schema itself lists. */

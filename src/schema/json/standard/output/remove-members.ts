@@ -1,6 +1,6 @@
 import { isContainer, type Path, valueAt } from "../values.ts";
 import { isDictionary } from "./census.ts";
-import { keyOf, nameOf } from "./edits.ts";
+import { groupByName, keyOf } from "./edits.ts";
 import type { Publication } from "./publication.ts";
 import type { Trial } from "./trials.ts";
 
@@ -14,7 +14,7 @@ type Group = readonly [Path, ...Path[]];
 
 /** Removes the members that the output lacks, and that make no difference to it. */
 export function removeMembers(publication: Publication, mayRename: () => boolean): void {
-  const { source, isStripped, declarations, changes, census, trials, refuse } = publication;
+  const { source, isStripped, declarations, changes, census, trials, rejection } = publication;
   const dictionaries = new Map<unknown, boolean>();
   let trialsLeft = maxTrials[isStripped ? "declared" : "unknown"];
 
@@ -35,8 +35,8 @@ export function removeMembers(publication: Publication, mayRename: () => boolean
         return [];
       });
     }
-    remove(groupByName(suspects));
-    removeCoincidences(groupByName(shown));
+    remove(groupByName(source, suspects, (path) => path));
+    removeCoincidences(groupByName(source, shown, (path) => path));
   }
 
   /** Halves the groups that cannot all be removed. */
@@ -46,7 +46,7 @@ export function removeMembers(publication: Publication, mayRename: () => boolean
       return;
     }
     if (trialsLeft-- <= 0) {
-      throw refuse(paths[0], unclear);
+      throw rejection(paths[0], unclear);
     }
     const trial = trials.try(paths.map((path) => ({ path })));
     if (trial.failures.length === 0) {
@@ -69,7 +69,7 @@ export function removeMembers(publication: Publication, mayRename: () => boolean
     // An instance may hold the members in private fields. That is expected only of those that the schema validates.
     const unseen = groups.find((group) => !areSeen([group]));
     if (unseen) {
-      throw refuse(unseen[0], unclear);
+      throw rejection(unseen[0], unclear);
     }
     search(groups.flat().flatMap(membersAt));
   }
@@ -123,17 +123,6 @@ export function removeMembers(publication: Publication, mayRename: () => boolean
     const value = valueAt(trials.value, path);
     const keys = isContainer(value) ? Object.keys(value).filter((key) => value[key] !== undefined) : [];
     return keys.map((key) => [...path, key]);
-  }
-
-  function groupByName(paths: readonly Path[]): Group[] {
-    const groups = new Map<string, [Path, ...Path[]]>();
-    for (const path of paths) {
-      const name = nameOf(source, path);
-      if (!groups.get(name)?.push(path)) {
-        groups.set(name, [path]);
-      }
-    }
-    return [...groups.values()];
   }
 
   if (!isStripped || census.isOutputVisible) {

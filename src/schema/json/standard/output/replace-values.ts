@@ -13,7 +13,7 @@ const unrepeatable =
  * must leave its own result alone. Returns whether the whole output has replaced the message.
  */
 export function replaceValues(publication: Publication): boolean {
-  const { trials, changes, refuse } = publication;
+  const { trials, changes, rejection } = publication;
   const edits = chooseEdits(publication);
   if (edits.length === 0) {
     return false;
@@ -28,7 +28,7 @@ export function replaceValues(publication: Publication): boolean {
     return true;
   }
   const culprit = paths.find(overlapping(trial.failures));
-  throw refuse(culprit ?? paths[0] ?? [], unrepeatable);
+  throw rejection(culprit ?? paths[0] ?? [], unrepeatable);
 }
 
 /**

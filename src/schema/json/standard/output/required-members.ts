@@ -1,5 +1,5 @@
 import { type Path, valueAt } from "../values.ts";
-import { type Edit, nameOf } from "./edits.ts";
+import { type Edit, groupByName } from "./edits.ts";
 import { isPublic, type Publication } from "./publication.ts";
 
 const required =
@@ -10,15 +10,14 @@ export function mayRename({ source, changes, census, trials }: Publication): boo
   if (changes.converted.length > 0 || changes.added.some(({ value }) => census.isFromInput(value))) {
     return true;
   }
-  const byName = new Map(changes.added.map((edit) => [nameOf(source, edit.path), edit]));
   // A strict object also rejects the probe, but then the real value too.
   const isInput = (edit: Edit) => trials.probe([edit.path]).violation !== undefined && trials.accepts(edit);
-  return ![...byName.values()].every(isInput);
+  return !groupByName(source, changes.added, ({ path }) => path).every(([first]) => isInput(first));
 }
 
-/** Refuses a message that still has a member which the schema requires, only to remove it. */
+/** Rejects a message that still has a member which the schema requires, only to remove it. */
 export function checkRemainingMembers(publication: Publication, mayRename: () => boolean): void {
-  const { changes, census, trials, refuse } = publication;
+  const { changes, census, trials, rejection } = publication;
   const isInvalidWithout = (paths: readonly Path[]) =>
     trials.try(paths.map((path) => ({ path }))).candidate.violation !== undefined;
 
@@ -41,10 +40,10 @@ export function checkRemainingMembers(publication: Publication, mayRename: () =>
   if (remaining.length === 0 || mayRename() || !isInvalidWithout(remaining)) {
     return;
   }
-  const byName = new Map(remaining.map((path) => [nameOf(trials.value, path), path]));
-  const culprit = [...byName.values()].find((path) => !isPlaceholder(path) && isInvalidWithout([path]));
+  const samples = groupByName(trials.value, remaining, (path) => path).map(([first]) => first);
+  const culprit = samples.find((path) => !isPlaceholder(path) && isInvalidWithout([path]));
   // The schema may need the member only to derive another one, which can be sent instead.
   if (culprit && !trials.keep(trials.tryOutput([]))) {
-    throw refuse(culprit, required);
+    throw rejection(culprit, required);
   }
 }
