@@ -252,6 +252,21 @@ test.each<Case>([
     { note: "N/A" },
   ],
   ["a sum in Zod 3", z3.record(z3.number()).transform((all) => Object.values(all).reduce((a, b) => a + b)), wide(300)],
+  [
+    "an untyped member of a class",
+    z.object({ meta: z.unknown().optional() }).transform((parts) => new Money(parts)),
+    { meta: "a" },
+  ],
+  [
+    "an upcast to another branch",
+    z.union([
+      z.object({ version: z.literal(2), cents: z.number() }),
+      z
+        .object({ version: z.literal(1), total: z.number() })
+        .transform(({ total }) => ({ version: 2, cents: toCents(total) })),
+    ]),
+    { version: 1, total: 3 },
+  ],
 ])("publishes the passed value for %s", (_, schema, value) => {
   expect(stored(schema, value)).toEqual(value);
 });
