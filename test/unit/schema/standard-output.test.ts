@@ -267,6 +267,17 @@ test.each<Case>([
     ]),
     { version: 1, total: 3 },
   ],
+  [
+    "a constant default that a transform follows",
+    z.object({
+      unit: z
+        .string()
+        .default("ct")
+        .transform((unit) => `${unit}.`),
+      meta: z.object({ note: z.string().optional() }),
+    }),
+    { meta: {} },
+  ],
 ])("publishes the passed value for %s", (_, schema, value) => {
   expect(stored(schema, value)).toEqual(value);
 });
@@ -363,7 +374,19 @@ describe("with a running clock", () => {
       z.strictObject({ id: z.string().default(uuid) }).transform((row) => ({ ...row, at: Date.now() })),
       "id",
     ],
-    ["whose name changes case", z.object({ event_id: z.string().default(uuid) }).transform(camelCase), "event_id"],
+    [
+      "that a transform renames",
+      z
+        .object({ note: z.string().optional(), id: z.string().default(uuid) })
+        .transform(({ id }) => ({ eventId: id, trace: uuid() })),
+      "id",
+    ],
+    ["that follows a constant one in ArkType", type({ unit: "string = 'ct'", id: type.string.default(uuid) }), "id"],
+    [
+      "whose name changes case",
+      z.object({ created_at: z.number().default(() => Date.now()) }).transform(camelCase),
+      "created_at",
+    ],
     [
       "that is a week from now",
       z.object({ expiresAt: z.number().default(() => Date.now() + 604_800_000) }),
@@ -388,6 +411,16 @@ describe("with a running clock", () => {
       Array.from({ length: 4 }, Date.now);
       expect(Object.keys(JSON.parse(new TextDecoder().decode(encode({}))))).toEqual([name]);
     }
+  });
+
+  test.each<Case>([
+    ["a tuple", z.tuple([z.number(), z.string().default(uuid)]), [1]],
+    ["a record's value", z.record(z.string(), z.object({ id: z.string().default(uuid) })), { a: {} }],
+    ["a record with fixed keys", z.record(z.enum(["a"]), z.string().default(uuid)), {}],
+  ])("every delivery has the same generated default in %s", (_, standard, value) => {
+    const { encode, decode } = json("events", { schema: standard });
+    const bytes = encode(value);
+    expect(decode?.(bytes)).toEqual(decode?.(bytes));
   });
 
   test("a transform may overwrite a member with the time", () => {

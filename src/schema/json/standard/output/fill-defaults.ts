@@ -9,6 +9,9 @@ interface Default extends Edit {
   readonly shownAt: Path;
 }
 
+/** Each one costs a validation. */
+const maxOtherNames = 16;
+
 /**
  * Publishes the generated defaults, so that every consumer and delivery has the same values. Constant ones are left to
  * consumers, because a topic may enforce an older definition that does not allow the member.
@@ -23,13 +26,30 @@ export function fillDefaults(publication: Publication): void {
       ),
     );
   const defaults = findDefaults(publication);
-  if (defaults.length > 0 && !tryToFill(defaults)) {
-    // A member that a transform adds does not read back, and nor does a default that a transform follows.
-    const groups = groupByName(source, defaults, ({ path }) => path);
-    for (const group of groups.length > 1 ? groups : []) {
-      tryToFill(group);
+  if (defaults.length === 0 || tryToFill(defaults)) {
+    return;
+  }
+  // A member that a transform adds does not read back, and nor does a default that a transform changes or renames.
+  const groups = groupByName(source, defaults, ({ path }) => path);
+  for (const group of groups) {
+    if (!(groups.length > 1 && tryToFill(group)) && isRandom(publication, group[0])) {
+      underOtherNames(publication, group).some(tryToFill);
     }
   }
+}
+
+/** Only a random value proves which member it comes from. Any other one, such as the time, reads back anyway. */
+function isRandom({ trials }: Publication, { value, shownAt }: Default): boolean {
+  return !hasCurrentTime(value) && isGenerated(value, valueAt(trials.repeat(), shownAt));
+}
+
+/** Returns the defaults under the name of each missing member that has no constant default. */
+function underOtherNames({ declarations, trials }: Publication, defaults: readonly Default[]): Default[][] {
+  const names = [...declarations.optional].flatMap(([name, constants]) => (constants.length === 0 ? name : []));
+  return names
+    .map((name) => defaults.map((edit) => ({ ...edit, path: [...edit.path.slice(0, -1), name] })))
+    .filter((renamed) => renamed.every(({ path }) => valueAt(trials.value, path) === undefined))
+    .slice(0, maxOtherNames);
 }
 
 function findDefaults({ source, isStripped, declarations, changes, census, trials }: Publication): Default[] {
