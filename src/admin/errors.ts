@@ -47,12 +47,3 @@ export function hasErrorCode(error: unknown, code: DanubeErrorCode): error is Da
 export function matchesBrokerMessage(error: unknown, pattern: RegExp): boolean {
   return isDanubeError(error) && error.cause instanceof CallFailure && pattern.test(error.cause.message);
 }
-
-/** Returns a rejection handler that ignores the errors with these codes. */
-export function undefinedIf(...codes: DanubeErrorCode[]): (error: unknown) => undefined {
-  return (error) => {
-    if (!codes.some((code) => hasErrorCode(error, code))) {
-      throw error;
-    }
-  };
-}

@@ -1,9 +1,9 @@
 import type { Admin, FailurePolicy, TopicGrowth } from "../../admin/admin.ts";
-import { undefinedIf } from "../../admin/errors.ts";
 import { namespaceOf } from "../../admin/find-topics.ts";
 import { describeCopyFailures } from "../../admin/grow-topic.ts";
 import { resolvePolicy } from "../../admin/subscriptions.ts";
 import { DanubeError } from "../../errors.ts";
+import { ignoreCodes } from "../../registry/errors.ts";
 import type { DeploymentClients, DesiredTopic, Inspection } from "./inspect-topic.ts";
 
 /** With the brokers' own policy, a subscription stalls when a message is delivered six times. */
@@ -61,7 +61,7 @@ async function setMissingPolicies(admin: Admin, { topic, subscriptions }: Desire
   }
 
   for (const { name } of subscriptions) {
-    await setWhereMissing(name).catch(undefinedIf("UNSUPPORTED"));
+    await setWhereMissing(name).catch(ignoreCodes("UNSUPPORTED"));
   }
 }
 

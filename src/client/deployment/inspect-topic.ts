@@ -1,9 +1,9 @@
 import type { Admin, TopicDescription } from "../../admin/admin.ts";
-import { undefinedIf } from "../../admin/errors.ts";
 import { DanubeError } from "../../errors.ts";
 import type { ProducerSubscription } from "../../producer/options.ts";
 import type { Dispatch } from "../../protocol/dispatch.ts";
 import { withoutWitnesses } from "../../protocol/witness-name.ts";
+import { ignoreCodes } from "../../registry/errors.ts";
 import type { Schema } from "../../schema/schema.ts";
 import type { Danube } from "../danube.ts";
 
@@ -31,7 +31,7 @@ export interface Inspection {
 /** Compares a topic with its plan, and rejects if they conflict. Writes nothing. */
 export async function inspectTopic({ danube, admin }: DeploymentClients, plan: DesiredTopic): Promise<Inspection> {
   const { topic, dispatch, partitions: planned = 0, subscriptions } = plan;
-  const description = await admin.topics.describe(topic).catch(undefinedIf("TOPIC_NOT_FOUND", "NAMESPACE_NOT_FOUND"));
+  const description = await admin.topics.describe(topic).catch(ignoreCodes("TOPIC_NOT_FOUND", "NAMESPACE_NOT_FOUND"));
   if (!description) {
     return { plan, existing: undefined, differences: [] };
   }
@@ -73,5 +73,5 @@ function countPartitions({ topic, partitions }: TopicDescription): number {
 
 /** Extending a subscription of an unknown type needs a seek. It came in Danube 0.17, as did this read-only call. */
 async function canExtend(admin: Admin, topic: string): Promise<boolean> {
-  return (await admin.topics.timeRange(topic).catch(undefinedIf("UNSUPPORTED"))) !== undefined;
+  return (await admin.topics.timeRange(topic).catch(ignoreCodes("UNSUPPORTED"))) !== undefined;
 }
