@@ -1,6 +1,6 @@
 import { classOf } from "../../../../lib/cross-realm.ts";
 import { fallback } from "../strip/strippers.ts";
-import { type Container, findDifferences, isContainer, isSameData, memberOf, type Path } from "../values.ts";
+import { type Container, findDifferences, isContainer, isSameData, memberOf, ownMember, type Path } from "../values.ts";
 import type { Edit } from "./edits.ts";
 
 /** What a schema has done to the members of a value. A scalar that it gives another type is not listed. */
@@ -49,14 +49,14 @@ export function findChanges(source: unknown, output: unknown, fallbacks: unknown
 
   function visitProperties(before: Container, after: Container, marks: unknown): void {
     for (const [key, member] of Object.entries(before)) {
-      if (member !== undefined && ownValue(after, key) !== undefined) {
+      if (member !== undefined && ownMember(after, key) !== undefined) {
         visitMember(key, member, after[key], marks);
       } else if (member !== undefined && memberOf(marks, key) !== fallback) {
         changes.removed.push([...path, key]);
       }
     }
     for (const [key, value] of Object.entries(after)) {
-      if (value !== undefined && ownValue(before, key) === undefined) {
+      if (value !== undefined && ownMember(before, key) === undefined) {
         changes.added.push({ path: [...path, key], value });
       }
     }
@@ -72,8 +72,4 @@ export function findChanges(source: unknown, output: unknown, fallbacks: unknown
 
   visit(source, output, fallbacks);
   return changes;
-}
-
-function ownValue(object: Container, key: string): unknown {
-  return Object.hasOwn(object, key) ? object[key] : undefined;
 }

@@ -1,4 +1,4 @@
-import { type Container, type Path, valueAt } from "../values.ts";
+import { type Container, type Path, setMember, valueAt } from "../values.ts";
 
 /** Sets a member. Without a `value`, it removes the member from the JSON. */
 export interface Edit {
@@ -39,18 +39,13 @@ export function applyEdits(source: unknown, edits: readonly Edit[]): unknown {
     const child = parent[key] as Container;
     const copy = copies.has(child) ? child : ((Array.isArray(child) ? [...child] : { ...child }) as Container);
     copies.add(copy);
-    set(parent, key, copy);
+    setMember(parent, key, copy);
     return copy;
   }
 
   for (const { path, value } of edits) {
     const keys = ["source", ...path];
-    set(keys.slice(0, -1).reduce(copyAt, root), keyOf(keys), value);
+    setMember(keys.slice(0, -1).reduce(copyAt, root), keyOf(keys), value);
   }
   return root["source"];
-}
-
-/** Unlike an assignment, this cannot replace a prototype. */
-function set(parent: Container, key: string, value: unknown): void {
-  Object.defineProperty(parent, key, { value, enumerable: true, writable: true, configurable: true });
 }
