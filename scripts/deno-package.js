@@ -24,6 +24,10 @@ export function writeDenoPackage(folder) {
     edit(join(folder, file), (text) => text.replace(/^(#!.*\n)?/, `$1${directive}`));
   }
 
+  // Projects commit this folder, and their ignore rules, such as `lib/` or `*.js`, would leave out parts of it. Git
+  // prefers the rules of the nearest file.
+  writeFileSync(join(folder, ".gitignore"), "# Commit every file, whatever the project's other rules ignore.\n!*\n");
+
   const manifest = {
     name,
     version,

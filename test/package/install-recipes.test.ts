@@ -63,8 +63,11 @@ describe.concurrent.each(installers)("%s %s", (installer, version) => {
     const laptop = createMachine(folder, path);
     await laptop.sh(".", `git clone --quiet ${origin.url} danube-client`);
     await laptop.sh("danube-client", `git reset --quiet --hard ${origin.commits.first}\n${recipe().create}`);
-    // `bun init` and GitHub's template for Node ignore tarballs and dist.
-    await laptop.sh("shop", "git init --quiet && printf 'node_modules\\ndist\\n*.tgz\\n' > .gitignore");
+    // `bun init` and GitHub's template for Node ignore tarballs and dist, and other templates match the Deno copy.
+    await laptop.sh(
+      "shop",
+      "git init --quiet && printf 'node_modules\\ndist\\n*.tgz\\nlib/\\ngen/\\n*.js\\n' > .gitignore",
+    );
     await laptop.sh("shop", `cp "${resolve("test/package/main.mjs")}" .`);
     return laptop;
   }
