@@ -3,7 +3,7 @@ import { shellCommand } from "../lib/shell-command.ts";
 import { formatJsonReport, formatTextReport, type Report } from "./bench/report.ts";
 import { measureLatency, measureThroughput, minPayloadBytes, type Workload, watchArrivals } from "./bench/workloads.ts";
 import { type Command, defineCommand } from "./command.ts";
-import { withCompanionAdmin } from "./companion-admin.ts";
+import { checkSameCluster, withCompanionAdmin } from "./companion-admin.ts";
 import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
 import { describeError } from "./describe-error.ts";
 import { createEventReporter } from "./event-reporter.ts";
@@ -59,6 +59,7 @@ async function run(values: BenchValues): Promise<number> {
   const topic = `/${values.namespace ?? "default"}/danube-bench-${crypto.randomUUID().slice(0, 8)}`;
   const log = (line: string) => values.quiet || printError(line);
 
+  await checkSameCluster(values, topic);
   using interrupt = watchInterrupt();
   const reportEvent = createEventReporter();
   const danube = await connectClient(values, {
@@ -114,7 +115,9 @@ function halfRate({ messages, ms }: { messages: number; ms: number }): number {
 
 async function deleteTopic(topic: string, values: BenchValues): Promise<void> {
   try {
-    await withCompanionAdmin(values, ({ topics }) => topics.delete(topic));
+    if (!(await withCompanionAdmin(values, ({ topics }) => topics.delete(topic)))) {
+      throw new Error("topic not found by the admin API");
+    }
   } catch (error) {
     const hint = `Run \`${shellCommand(`${cliName} topics delete`, [topic], "--admin URL")}\` to delete it`;
     printError(`danube: could not delete temporary topic ${topic}: ${describeError(error)}\n${hint}`);

@@ -5,7 +5,7 @@ import { DanubeError, isDanubeError } from "../errors.ts";
 import { detailsOf } from "../lib/error-details.ts";
 import { bulkOptions, fullBacklogHint, isBacklogFull, toBulkSender } from "./bulk.ts";
 import { type Command, type CommandGroup, defineCommand, defineGroup, type WithSummary } from "./command.ts";
-import { withCompanionAdmin } from "./companion-admin.ts";
+import { checkSameCluster, withCompanionAdmin } from "./companion-admin.ts";
 import { connectClient, connectionOptions } from "./connection.ts";
 import { toCliMessage } from "./error-messages.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
@@ -41,6 +41,7 @@ A dead letter stays if its subscription is not found, if its message fails again
     },
     async run(values, [topic = ""]) {
       await withUsageErrors(() => checkTopic(topic));
+      await checkSameCluster(values, topic);
       await using danube = await connectClient(values, { metrics: values.metrics });
       using interrupt = watchInterrupt();
       const { signal } = interrupt;

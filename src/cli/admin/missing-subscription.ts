@@ -1,17 +1,17 @@
 import type { Admin } from "../../admin/admin.ts";
 import { confirmSlashName, slashAdvice } from "../../admin/slash-names.ts";
-import { resolveOptions } from "../../client/options.ts";
-import { createCluster } from "../../cluster/cluster.ts";
+import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { probeOwner } from "../../consumer/provisioning/subscription-presence.ts";
 import { DanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/timeout.ts";
+import { neverReloadsTopics } from "../../protocol/standalone-probe.ts";
 import { isLoaded, type SubscriptionState } from "../../protocol/subscription-probe.ts";
 import { isSingleConsumer, type SubscriptionType } from "../../protocol/subscription-type.ts";
-import { selectTransport } from "../../transport/select-transport.ts";
-import { nodeTransports } from "../../transport/tables/node.ts";
-import { type ConnectionValues, resolveConnectOptions } from "../connection.ts";
+import { type CompanionValues, configuredAdmin, mixesFlagAndEnvironment } from "../companion-admin.ts";
+import type { ConnectionValues } from "../connection.ts";
 import { printError } from "../output.ts";
+import { withCluster } from "./with-cluster.ts";
 
 /** Partition indexes. `undefined` represents a non-partitioned topic. */
 interface PartitionsToCreate {
@@ -29,7 +29,7 @@ interface DoubtfulPartition {
 /** Finds the partitions that lack a subscription. Prints a warning for those where it cannot safely be created. */
 export async function findPartitionsToCreate(
   admin: Admin,
-  values: ConnectionValues,
+  values: CompanionValues,
   { topic, subscription, type }: { topic: string; subscription: string; type: SubscriptionType },
 ): Promise<PartitionsToCreate> {
   const { dispatch, partitions } = await admin.topics.describe(topic);
@@ -46,7 +46,14 @@ export async function findPartitionsToCreate(
   const missing = names.filter((_, i) => !isListed[i]);
   const unconfirmed: string[] = [];
   const doubtful = listed.length > 0 ? await findDoubtful(admin, topic, listed, subscription) : [];
-  const states = doubtful.length > 0 ? await probe(values, doubtful, subscription) : [];
+  const states =
+    doubtful.length > 0
+      ? await probe(
+          values,
+          doubtful.map(({ name }) => name),
+          subscription,
+        )
+      : [];
   // After a restart, a subscription with a backlog is absent too, and a key-shared consumer loses what it receives. With
   // a slash, only an exclusive one is still in doubt. Its cursor is hidden, and would skip messages if the log is shorter.
   const isRiskyType = hasSlash ? isSingleConsumer(type) : type === "key-shared";
@@ -62,6 +69,8 @@ export async function findPartitionsToCreate(
       (state === "absent" ? missing : unconfirmed).push(name);
     }
   }
+  const trusted = listed.filter((name) => !doubtful.some((partition) => partition.name === name));
+  missing.push(...(await findListedElsewhere(values, trusted, subscription)));
   const indexOf = (name: string) => (name === topic ? undefined : names.indexOf(name));
   return { missing: missing.map(indexOf), unconfirmed: unconfirmed.map(indexOf) };
 }
@@ -89,21 +98,44 @@ async function findDoubtful(
   });
 }
 
-/** Queries the owners on their client ports. The state is `"unknown"` if a query fails. */
-async function probe(
-  values: ConnectionValues,
-  partitions: readonly DoubtfulPartition[],
+/**
+ * Finds the partitions that lack the subscription, although the admin API lists it. That API may belong to another
+ * cluster with the same topics and advertised addresses, as two containers of one image have.
+ */
+async function findListedElsewhere(
+  values: CompanionValues,
+  listed: readonly string[],
   subscription: string,
-): Promise<SubscriptionState[]> {
-  const options = resolveOptions({ ...resolveConnectOptions(values), onEvent() {} });
-  const cluster = createCluster(options, selectTransport(options, nodeTransports));
-  const limit = timeLimit(options.attemptTimeoutMs);
-  const states = await Promise.all(
-    partitions.map(({ name }) => probeOwner(cluster, name, subscription, limit.signal).catch(() => "unknown" as const)),
-  );
-  limit.end();
-  cluster.close();
-  return states;
+): Promise<string[]> {
+  const [first] = listed;
+  if (first === undefined || configuredAdmin(values) === undefined) {
+    return [];
+  }
+  const isStandalone = await withCluster(values, ({ seeds, brokers, attemptTimeoutMs: timeoutMs }) =>
+    seeds.query((url) => neverReloadsTopics(brokers, directTarget(url), first, { timeoutMs })),
+  ).catch(() => false);
+  const states = isStandalone || mixesFlagAndEnvironment(values) ? await probe(values, listed, subscription) : [];
+  const absent = listed.filter((_, i) => states[i] === "absent");
+  if (isStandalone) {
+    return absent;
+  }
+  // A cluster also lacks a subscription that has had no consumer since its topic moved.
+  if (absent.length > 0) {
+    printError(
+      `danube: only DANUBE_ADMIN_URL confirms that ${subscription} exists; if --broker belongs to another cluster, pass --admin`,
+    );
+  }
+  return [];
+}
+
+/** Queries the owners on their client ports. The state is `"unknown"` if a query fails. */
+function probe(values: ConnectionValues, names: readonly string[], subscription: string): Promise<SubscriptionState[]> {
+  return withCluster(values, (cluster) => {
+    const limit = timeLimit(cluster.attemptTimeoutMs);
+    return Promise.all(
+      names.map((name) => probeOwner(cluster, name, subscription, limit.signal).catch(() => "unknown" as const)),
+    ).finally(limit.end);
+  });
 }
 
 function describeDoubt(name: string, subscription: string): string {
