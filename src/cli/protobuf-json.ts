@@ -16,17 +16,17 @@ import * as wellKnown from "@bufbuild/protobuf/wkt";
 import { isStackOverflow } from "../schema/limits.ts";
 import { isDescriptorSet } from "../schema/protobuf/definition-form.ts";
 import { withPackage } from "./optional-package.ts";
+import { normalizeName } from "./produce/column-names.ts";
+import type { ColumnTypes } from "./produce/header-columns.ts";
 import { jsonTypeOf, withExactIntegers } from "./protobuf-numbers.ts";
 import { UsageError } from "./usage.ts";
 
 /** Converts messages of one type between JSON and the binary format. */
-export interface ProtobufJson {
+export interface ProtobufJson extends ColumnTypes {
   /** The full name of the message type. */
   readonly typeName: string;
   encode(json: unknown): Uint8Array;
   decode(data: Uint8Array): string;
-  /** Returns the types that a field accepts, as described in `ColumnTypes`. */
-  typesOf(name: string): string[];
 }
 
 /**
@@ -48,6 +48,9 @@ export async function createProtobufJson(definition: string, name: string | unde
       }
     },
     decode: (data) => toJsonString(message, fromBinary(message, data), { registry }),
+    fieldNames: message.fields.flatMap(({ name, jsonName }) =>
+      normalizeName(name) === normalizeName(jsonName) ? name : [name, jsonName],
+    ),
     typesOf: (name) =>
       message.fields.filter((field) => field.name === name || field.jsonName === name).flatMap(typesOf),
   };

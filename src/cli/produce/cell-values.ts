@@ -19,6 +19,11 @@ export function hasDates(types: readonly string[]): boolean {
   return !isText(types) && types.some(isTimeType);
 }
 
+/** Whether `""` is a valid value of a column with these types. */
+export function acceptsEmptyString(types: readonly string[]): boolean {
+  return types.length === 0 || types.includes("string") || types.includes("empty-string");
+}
+
 /**
  * Converts a cell to JSON text, so that numbers keep all their digits. Returns `undefined` to omit the field.
  *
@@ -39,7 +44,7 @@ export function cellToJson(
     return JSON.stringify(cell);
   }
   if (text === "") {
-    return accepts("null") ? "null" : types.length === 0 || accepts("string", "empty-string") ? '""' : undefined;
+    return accepts("null") ? "null" : acceptsEmptyString(types) ? '""' : undefined;
   }
   const number = accepts(...numericTypes) ? toJsonNumber(numberState, text, !accepts("number")) : undefined;
   if (number !== undefined) {

@@ -8,10 +8,10 @@ export async function loadColumnTypes(
   message: string | undefined,
 ): Promise<ColumnTypes> {
   if (definition === undefined) {
-    return () => [];
+    return { fieldNames: [], typesOf: () => [] };
   }
   if (type === "protobuf") {
-    return (await (await import("../protobuf-json.ts")).createProtobufJson(definition, message)).typesOf;
+    return (await import("../protobuf-json.ts")).createProtobufJson(definition, message);
   }
   return type === "avro" ? avroColumnTypes(definition) : jsonSchemaColumnTypes(definition);
 }
@@ -47,5 +47,8 @@ function avroColumnTypes(definition: string): ColumnTypes {
       ? [node.logicalType as string]
       : typesOf(node.type);
   }
-  return (name) => typesOf(fields.find((field) => field.name === name));
+  return {
+    fieldNames: fields.map(({ name }) => name),
+    typesOf: (name) => typesOf(fields.find((field) => field.name === name)),
+  };
 }

@@ -1,14 +1,16 @@
 import { Buffer } from "node:buffer";
-import { CsvError, type Options, parse } from "csv-parse/sync";
+import { type CastingFunction, CsvError, type Options, parse } from "csv-parse/sync";
 import { fail, type Table } from "./columns.ts";
 
 /** How cells are separated and quoted. */
 export type Dialect = Pick<Table, "separator" | "quotes">;
 
-interface Cell {
+/** A cell of a CSV record. */
+export interface Cell {
   readonly value: string;
   /** The cell as it is written, with its quotes. */
   readonly source: string;
+  readonly isQuoted: boolean;
 }
 
 /** Far more than spreadsheets and databases allow. Without a limit, a line of separators would exhaust the heap. */
@@ -26,13 +28,26 @@ export function mayBeUnquoted({ separator, quotes }: Dialect): boolean {
   return quotes === undefined && (separator === "\t" || separator === "|");
 }
 
-/** Reads the values of a record's cells. Throws if the record is malformed. */
-export function readCells(record: string, dialect: Dialect): string[] {
-  return splitUnquoted(record, dialect) ?? readQuoted(record, dialect).map(({ value }) => value);
+/** Reads the cells of a record. Throws if the record is malformed. */
+export function readCells(record: string, dialect: Dialect): Cell[] {
+  const cells: Cell[] = [];
+  try {
+    parse(record, { ...recordOptions(record, dialect), cast: collectInto(cells, record, dialect) });
+  } catch (error) {
+    if (!(error instanceof CsvError)) {
+      throw error;
+    }
+    // The parser's messages quote the data, which may be confidential.
+    return mayBeUnquoted(dialect) && !isUnclosed(error)
+      ? readCells(record, { ...dialect, quotes: "none" })
+      : fail(`misplaced quote in column ${cells.length + 1}; ${quotesHint}`);
+  }
+  // The parser finds no record in blank text.
+  return cells.length > 0 ? cells : [{ value: record, source: record, isQuoted: false }];
 }
 
 /** Like {@link readCells}, but returns no cells for a malformed record, which is reported when it is converted. */
-export function tryReadCells(record: string, dialect: Dialect): string[] {
+export function tryReadCells(record: string, dialect: Dialect): Cell[] {
   try {
     return readCells(record, dialect);
   } catch {
@@ -40,58 +55,23 @@ export function tryReadCells(record: string, dialect: Dialect): string[] {
   }
 }
 
-/** Splits a record into its cells as they are written, with their quotes. Throws if the record is malformed. */
-export function splitCells(record: string, dialect: Dialect): string[] {
-  return splitUnquoted(record, dialect) ?? readQuoted(record, dialect).map(({ source }) => source);
-}
-
-/** Splits a record unless it has a quoted cell. Starting the parser costs more than converting a row. */
-function splitUnquoted(record: string, dialect: Dialect): string[] | undefined {
-  const cells = record.split(dialect.separator ?? ",", maxColumns + 1);
-  const isQuoted =
-    record.includes('"') &&
-    cells.some((cell) => cell.trimStart().startsWith('"')) &&
-    !(mayBeUnquoted(dialect) && classifyQuoting(record, dialect) === "malformed");
-  return isQuoted ? undefined : limitColumns(cells);
-}
-
-function readQuoted(record: string, dialect: Dialect): Cell[] {
-  return limitColumns(splitSimplyQuoted(record, dialect) ?? parseCells(record, dialect));
-}
-
-/** Splits a record if its quotes only enclose whole cells. Escapes, padding and errors are left to the parser. */
-function splitSimplyQuoted(record: string, { separator = ",", quotes }: Dialect): Cell[] | undefined {
-  const parts = record.split('"', 2 * maxColumns);
-  if (quotes === "none" || parts.length % 2 === 0 || record.includes("\\")) {
-    return undefined;
-  }
-  // A lone quote stands for each quoted cell, which may contain separators.
-  const outline = parts.filter((_, i) => i % 2 === 0).join('"');
-  const cells = outline.split(separator, maxColumns + 1);
-  if (outline.includes("\n") || cells.filter((cell) => cell === '"').length !== (parts.length - 1) / 2) {
-    return undefined;
-  }
-  let quotedCount = 0;
-  return cells.map((cell) => {
-    const value = cell === '"' ? (parts[2 * quotedCount++ + 1] as string) : cell;
-    return { value, source: cell === '"' ? `"${value}"` : cell };
-  });
+/** The values of cells, without surrounding spaces. */
+export function textsOf(cells: readonly Cell[] = []): string[] {
+  return cells.map(({ value }) => value.trim());
 }
 
 /** Checks whether text ends inside a quoted cell, and whether its quotes are valid up to there. */
 export function classifyQuoting(text: string, dialect: Dialect): "complete" | "open" | "malformed" {
-  if (splitSimplyQuoted(text, dialect)) {
-    return "complete";
-  }
-  if (splitSimplyQuoted(`${text}"`, dialect)) {
-    return "open";
-  }
   try {
     parse(text, recordOptions(text, dialect));
     return "complete";
   } catch (error) {
-    return (error as CsvError).code === "CSV_QUOTE_NOT_CLOSED" ? "open" : "malformed";
+    return isUnclosed(error as CsvError) ? "open" : "malformed";
   }
+}
+
+function isUnclosed({ code }: CsvError): boolean {
+  return code === "CSV_QUOTE_NOT_CLOSED";
 }
 
 function recordOptions(record: string, dialect: Dialect): Options & { columns?: false } {
@@ -119,33 +99,21 @@ function unescapeCell(source: string): string {
     .replace(/\\(["\\])/g, "$1");
 }
 
-function parseCells(record: string, dialect: Dialect): Cell[] {
+/** Returns a callback for the parser that adds each cell of `record` to `cells`. */
+function collectInto(cells: Cell[], record: string, { separator = ",", quotes }: Dialect): CastingFunction {
   const data = Buffer.from(record);
-  const { separator = "," } = dialect;
-  const cells: Cell[] = [];
   let byteIndex = 0;
   let index = 0;
-  // The parser trims unquoted cells too, so those are taken from the record.
-  const cast: Options["cast"] = (value, { bytes, quoting }) => {
+  return (value, { bytes, quoting: isQuoted }) => {
+    // The parser trims unquoted cells too, so those are taken from the record.
     const source = record.slice(index, index + data.toString("utf8", byteIndex, bytes).length);
-    cells.push({ value: !quoting ? source : dialect.quotes === "backslash" ? unescapeCell(source) : value, source });
-    limitColumns(cells);
+    cells.push({ value: !isQuoted ? source : quotes === "backslash" ? unescapeCell(source) : value, source, isQuoted });
+    if (cells.length > maxColumns) {
+      fail(
+        `too many columns: the limit is ${maxColumns.toLocaleString("en")}; check the separator and the line endings`,
+      );
+    }
     byteIndex = bytes + Buffer.byteLength(separator);
     index += source.length + separator.length;
   };
-  try {
-    parse(data, { ...recordOptions(record, dialect), cast });
-  } catch (error) {
-    // The parser's messages quote the data, which may be confidential.
-    throw error instanceof CsvError ? new Error(`misplaced quote in column ${cells.length + 1}; ${quotesHint}`) : error;
-  }
-  return cells;
-}
-
-function limitColumns<T>(cells: T[]): T[] {
-  return cells.length <= maxColumns
-    ? cells
-    : fail(
-        `too many columns: the limit is ${maxColumns.toLocaleString("en")}; check the separator and the line endings`,
-      );
 }

@@ -1,65 +1,58 @@
 import { hasDates, hasNumbers } from "./cell-values.ts";
+import { createNameFinder } from "./column-names.ts";
 
-/**
- * Returns the types that a field accepts, or an empty array if the schema has no such field. Each type is a JSON type
- * name or one of these:
- *
- * - `"decimal"`, `"date"`, `"timestamp"`, `"local-timestamp"`, or an Avro timestamp type.
- * - `"nonempty-string"`: a string type that rejects `""`, such as an enum. `"empty-string"` accepts only `""`.
- * - `"symbol"`: a string that the schema validates, for cells that no other type accepts.
- */
-export type ColumnTypes = (name: string) => readonly string[];
+/** The fields of a schema that CSV columns can fill. */
+export interface ColumnTypes {
+  readonly fieldNames: readonly string[];
+  /**
+   * Returns the types that a field accepts, or an empty array if the schema states none. Each type is a JSON type name
+   * or one of these:
+   *
+   * - `"decimal"`, `"date"`, `"timestamp"`, `"local-timestamp"`, or an Avro timestamp type.
+   * - `"nonempty-string"`: a string type that rejects `""`, such as an enum. `"empty-string"` accepts only `""`.
+   * - `"symbol"`: a string that the schema validates, for cells that no other type accepts.
+   */
+  typesOf(name: string): readonly string[];
+}
 
 /** A CSV column, with the schema field that it fills. */
 export interface Column {
+  /** The name of the field, or else the header's name without surrounding spaces. */
   readonly name: string;
+  /** The fields that the header's name may mean. Several make it ambiguous. */
+  readonly fields: readonly string[];
   readonly types: readonly string[];
-  /** Whether the header has a space between the separator and this column's name. */
-  readonly isSpaced: boolean;
   /** Whether the cells of this column are parsed as numbers. */
   readonly isNumeric: boolean;
   /** Whether the cells of this column are parsed as dates or timestamps. */
   readonly isDate: boolean;
 }
 
-/** Matches the names of a header to the fields of a schema, ignoring surrounding spaces and uppercase if necessary. */
-export function matchColumns(names: readonly string[], typesOf: ColumnTypes): Column[] {
-  const headerNames = new Set(names);
+/** Matches the names of a header to the fields of a schema. A field with a column of its exact name takes no other. */
+export function matchColumns(names: readonly string[], { fieldNames, typesOf }: ColumnTypes): Column[] {
+  const exactNames = new Set(names.map((name) => name.trim()));
+  const findFields = createNameFinder(fieldNames);
   return names.map((headerName) => {
-    const spellings = [headerName, headerName.trim(), headerName.trim().toLowerCase()];
-    const name =
-      spellings.find(
-        (spelling) => typesOf(spelling).length > 0 && (spelling === headerName || !headerNames.has(spelling)),
-      ) ?? headerName;
+    const trimmed = headerName.trim();
+    const fields = trimmed ? findFields(headerName).filter((field) => field === trimmed || !exactNames.has(field)) : [];
+    const [name = trimmed] = fields;
     const types = typesOf(name);
-    const isNumeric = name !== "" && hasNumbers(types);
-    const isDate = name !== "" && hasDates(types);
-    return { name, types, isSpaced: name !== headerName && headerName.startsWith(" "), isNumeric, isDate };
+    return { name, fields, types, isNumeric: name !== "" && hasNumbers(types), isDate: name !== "" && hasDates(types) };
   });
 }
 
-/** The number of names that match a field. */
-export function countFields(names: readonly string[], typesOf: ColumnTypes): number {
-  return matchColumns(names, typesOf).filter(({ types }) => types.length > 0).length;
+/** Whether the schema has a field for a column, or at least its type. */
+export function isDescribed({ fields, types }: Column): boolean {
+  return fields.length > 0 || types.length > 0;
 }
 
-/** Whether most of the names match a field. */
-export function isHeader(names: readonly string[], typesOf: ColumnTypes): boolean {
-  return 2 * countFields(names, typesOf) > names.length;
+/** Creates a function that counts the fields that the cells of a record name. */
+export function createFieldCounter(types: ColumnTypes | undefined): (texts: readonly string[]) => number {
+  const findFields = createNameFinder(types?.fieldNames ?? []);
+  return (texts) => new Set(texts.filter(Boolean).flatMap((text) => findFields(text).slice(0, 1))).size;
 }
 
-/** Describes a column that is left out although it differs from an unfilled field only in spelling, if there is one. */
-export function describeMisspelledColumn(names: readonly string[], typesOf: ColumnTypes): string | undefined {
-  const columns = matchColumns(names, typesOf);
-  const filled = new Set(columns.map(({ name }) => name));
-  for (const { name } of columns.filter(({ types }) => types.length === 0)) {
-    const field = name
-      .trim()
-      .toLowerCase()
-      .replaceAll(/[\s-]+/g, "_");
-    if (!filled.has(field) && typesOf(field).length > 0) {
-      return `the header's column ${JSON.stringify(name)} does not fill the field ${JSON.stringify(field)}; rename the column`;
-    }
-  }
-  return undefined;
+/** Whether `count` is more than half of the cells that are not empty. */
+export function isMostOf(count: number, texts: readonly string[]): boolean {
+  return 2 * count > texts.filter(Boolean).length;
 }

@@ -8,7 +8,7 @@ import {
 import { allowsType, enumValuesOf, typeOf, typesOf } from "../../schema/json/evolution-values.ts";
 import { unenforcedKeyword } from "../../schema/json/standard/constraints.ts";
 import { formatNames } from "./columns.ts";
-import { matchColumns } from "./header-columns.ts";
+import { type ColumnTypes, isDescribed, matchColumns } from "./header-columns.ts";
 
 /** Holds a copy of `format`, which `parseDefinition` drops for the drafts that do not validate formats. */
 const timeFormat = "x-time-format";
@@ -35,17 +35,17 @@ export function describeUnmatchedHeader(definition: string, header: readonly str
   const all = [...schemas, ...conditional];
   const properties = propertiesOf(all);
   const patterns = all.flatMap((schema) => Object.keys(schema["patternProperties"] ?? {}));
-  // A property may have no type, so the types alone do not show whether the schema describes a column.
-  const isDescribed = matchColumns(header, jsonSchemaColumnTypes(definition)).some(
-    ({ name, types }) => types.length > 0 || properties.has(name) || patterns.some((pattern) => matches(pattern, name)),
+  const hasField = matchColumns(header, jsonSchemaColumnTypes(definition)).some(
+    (column) =>
+      isDescribed(column) || properties.has(column.name) || patterns.some((pattern) => matches(pattern, column.name)),
   );
-  return properties.size === 0 || isDescribed
+  return properties.size === 0 || hasField
     ? undefined
     : `no column of the header matches a property of the schema: columns are ${formatNames(header)}, properties are ${formatNames([...properties])}; rename the columns, or consumers will not find the values`;
 }
 
-/** Derives column types, as described in `ColumnTypes`, from the properties of a JSON Schema. */
-export function jsonSchemaColumnTypes(definition: string): (name: string) => string[] {
+/** Derives column types from the properties of a JSON Schema. */
+export function jsonSchemaColumnTypes(definition: string): ColumnTypes {
   const forms = parseForms(definition);
   const typesOfColumn = (name: string | undefined): string[] =>
     forms
@@ -60,7 +60,10 @@ export function jsonSchemaColumnTypes(definition: string): (name: string) => str
   // All other names have the same types, which are derived once, because a malformed header can have very many names.
   const properties = propertiesOf(forms.flat());
   const additionalTypes = typesOfColumn(undefined);
-  return (name) => (properties.has(name) ? typesOfColumn(name) : additionalTypes);
+  return {
+    fieldNames: [...properties],
+    typesOf: (name) => (properties.has(name) ? typesOfColumn(name) : additionalTypes),
+  };
 }
 
 function propertiesOf(schemas: Alternative): Set<string> {

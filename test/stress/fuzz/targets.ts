@@ -209,8 +209,12 @@ const tables = [",", ";", "\t", "|"].map((separator) =>
 const csv: Target = async (random) => {
   const table: Table = { hasHeader: true, wantsNames: true };
   const records = await recordsOf(split(mutate(random.pick(tables), random), random), "csv", table);
-  const objectOf = createRecordConverter(table, (name) => (/^(number|integer|date|array)$/.test(name) ? [name] : []));
-  const objects = records.slice(0, 100).map((record) => record && outcome(() => objectOf(record)));
+  const fieldNames = ["number", "integer", "date", "array"];
+  const objectOf = createRecordConverter(table, {
+    fieldNames,
+    typesOf: (name) => (fieldNames.includes(name) ? [name] : []),
+  });
+  const objects = records.slice(0, 100).map((record) => record && outcome(() => objectOf({ data: record })));
   for (const object of objects) {
     if (object instanceof Uint8Array) {
       assert.doesNotThrow(() => JSON.parse(Buffer.from(object).toString()));

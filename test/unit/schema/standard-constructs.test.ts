@@ -275,7 +275,7 @@ test.each<[string, () => StandardSchema]>([
   ["z.preprocess", () => z.preprocess((value) => value, z.object({ field: z.boolean() }))],
   ["v.fallback", valibot(v.fallback(v.boolean(), true))],
 ])("a CSV column keeps its declared type with %s", (_, create) => {
-  expect(jsonSchemaColumnTypes(schemaOf(create).definition as string)("field")).toEqual(["boolean"]);
+  expect(jsonSchemaColumnTypes(schemaOf(create).definition as string).typesOf("field")).toEqual(["boolean"]);
 });
 
 test("names the member of a Valibot union that JSON cannot represent", () => {

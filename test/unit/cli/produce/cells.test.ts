@@ -34,10 +34,12 @@ async function convert(type: string, cells: readonly string[], fromLine?: number
     ["n", ...cells].map((cell, row) => `${cell}${separator}${row ? "" : "x"}`).join("\n"),
     fromLine,
   );
-  const objectOf = createRecordConverter(table, (name) => [name === "n" ? type : "null"]);
+  const objectOf = createRecordConverter(table, { fieldNames: [], typesOf: (name) => [name === "n" ? type : "null"] });
   return records.map((record) => {
     try {
-      return Buffer.from(objectOf(record)).toString().slice('{"n":'.length, -',"x":null}'.length);
+      return Buffer.from(objectOf({ data: record }))
+        .toString()
+        .slice('{"n":'.length, -',"x":null}'.length);
     } catch (error) {
       return (error as Error).message;
     }

@@ -46,9 +46,9 @@ async function convert(
   });
   const objectOf = createRecordConverter(table, types, warn);
   for await (const group of withLookahead(groups, table, types)) {
-    for (const { data } of group) {
+    for (const line of group) {
       try {
-        rows.push(JSON.parse(Buffer.from(objectOf(data)).toString()));
+        rows.push(JSON.parse(Buffer.from(objectOf(line)).toString()));
       } catch (error) {
         rows.push((error as Error).message);
       }
@@ -381,6 +381,6 @@ test.each([
   ["ID,ID", 'duplicate column "ID" in the CSV header'],
   ["ID,id", { ID: "1", id: 2 }],
 ])("the header %s does not lose a cell", async (header, expected) => {
-  const { rows } = await convert(`${header}\n1,2\n`, (name) => (name === "id" ? ["integer"] : []));
+  const { rows } = await convert(`${header}\n1,2\n`, await avroTypes({ id: "int" }));
   expect(rows).toEqual([expected]);
 });

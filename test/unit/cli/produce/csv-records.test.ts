@@ -1,11 +1,8 @@
-import { parse } from "csv-parse/sync";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Table } from "../../../../src/cli/produce/columns.ts";
-import { classifyQuoting, readCells, splitCells } from "../../../../src/cli/produce/csv-cells.ts";
+import { readCells } from "../../../../src/cli/produce/csv-cells.ts";
 import { readCsvRecords } from "../../../../src/cli/produce/csv-records.ts";
 import { decodeUtf8 } from "../../../../src/cli/produce/lines.ts";
-
-vi.mock("csv-parse/sync", { spy: true });
 
 /** Returns the text of each record, or the message of its problem. */
 async function read(text: string, chunkBytes: number, { table = {} as Table, skipLines = 0 } = {}) {
@@ -60,6 +57,12 @@ test.each(["\n", "\r", "\r\r\n"])("does not wait for the end of a pipe whose row
   expect(await read(`id,27" screen${end}1,"a"${end}2`, 1)).toMatchObject({ rowsBeforeEnd: 2 });
 });
 
+test("waits until a pipe has delivered a header and a row, below any comments", async () => {
+  const table: Table = { hasHeader: true };
+  await read("# a, b\n# c, d\nOrders\nid;n\n1;2\n", 1, { table });
+  expect(table.separator).toBe(";");
+});
+
 test.each([
   ["an empty first line", "\na;b\n1;2\n", 1],
   ["commas in a quoted cell of several lines", 'id;text\n1;"Hello,\nAda,\nBob,\nCy,\nbye"\n', 1_000],
@@ -72,6 +75,8 @@ test.each([
 test.each<[string, string[], Table?]>([
   ['  indented ,"he said, ""hi"""', ["  indented ", 'he said, "hi"']],
   ['Zoë 😀, " a " , 27" screen,', ["Zoë 😀", " a ", ' 27" screen', ""]],
+  ["  ", ["  "]],
+  ['"Doe, Jo", 5,"",,"a"', ["Doe, Jo", " 5", "", "", "a"]],
   ['"C:\\","D:\\a"', ["C:\\", "D:\\a"]],
   ['\t"a"\t\t b', ["", "a", "", " b"], { separator: "\t" }],
   ['é§"a§b"§ c', ["é", "a§b", " c"], { separator: "§" }],
@@ -81,20 +86,7 @@ test.each<[string, string[], Table?]>([
   ['1,{"a":"b \\"c\\""},"d"', ["1", '{"a":"b \\"c\\""}', "d"], {}],
   ['1\t"Weird Al" Yankovic', ["1", '"Weird Al" Yankovic'], { separator: "\t" }],
 ])("reads the cells of %j", (record, cells, table = {}) => {
-  expect(readCells(record, table)).toEqual(cells);
-});
-
-test("does not start the parser for quotes that only enclose whole cells", () => {
-  vi.mocked(parse).mockClear();
-  const record = '"Doe, Jo", 5,"",,"a"';
-  expect(classifyQuoting(record, {})).toBe("complete");
-  expect(readCells(record, {})).toEqual(["Doe, Jo", " 5", "", "", "a"]);
-  expect(splitCells(record, {})).toEqual(['"Doe, Jo"', " 5", '""', "", '"a"']);
-  expect(classifyQuoting('1,"a', {})).toBe("open");
-  expect(readCells('1,"a\nb"', {})).toEqual(["1", "a\nb"]);
-  expect(parse).not.toHaveBeenCalled();
-  expect(readCells('"a""b"', {})).toEqual(['a"b']);
-  expect(parse).toHaveBeenCalledOnce();
+  expect(readCells(record, table).map(({ value }) => value)).toEqual(cells);
 });
 
 test.each(['1,"27" screen"', '1,"a"b', '1,"a', '1,"27\\", wide"'])("rejects the malformed record %j", (record) => {

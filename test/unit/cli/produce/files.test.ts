@@ -1,58 +1,10 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { zstdCompressSync } from "node:zlib";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { produce } from "../../../../src/cli/produce.ts";
-import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testing.ts";
-import { lateBrokerNotice } from "../../../support/command.ts";
+import { describe, expect, test } from "vitest";
+import { broker, folder, type ProduceResult, send, topics } from "./send-file.ts";
 
 // Publishes files in the formats that common editors and export tools write, and checks the resulting messages.
-
-let broker: EmbeddedBroker;
-let folder: string;
-let topics = 0;
-
-beforeAll(async () => {
-  broker = await startBroker();
-  folder = await mkdtemp(join(tmpdir(), "danube-files-"));
-});
-afterAll(async () => {
-  await broker.close();
-  await rm(folder, { recursive: true });
-});
-
-interface ProduceResult {
-  code: number;
-  payloads: string[];
-  keys: (string | undefined)[];
-  stderr: string;
-}
-
-/** Publishes a file. Payloads are returned as Latin-1 strings, one character per byte. */
-async function send(name: string, content: string | Uint8Array, ...args: string[]): Promise<ProduceResult> {
-  const topic = `/default/files-${++topics}-end`;
-  const file = join(folder, `${topics}-${name}`);
-  await writeFile(file, content);
-  const errorSpy = vi.spyOn(console, "error").mockImplementation(() => {});
-  try {
-    const code = await produce
-      .run([topic, file, "--broker", broker.urls[0] as string, ...args])
-      .catch((error: Error) => {
-        console.error(error.message);
-        return 1;
-      });
-    const messages = broker.messages(topic);
-    return {
-      code,
-      payloads: messages.map(({ payload }) => Buffer.from(payload).toString("latin1")),
-      keys: messages.map(({ key }) => key),
-      stderr: `${errorSpy.mock.calls.join("\n")}\n`.replace(lateBrokerNotice, "").slice(0, -1),
-    };
-  } finally {
-    errorSpy.mockRestore();
-  }
-}
 
 /** Encodes strings as UTF-8, one character per byte. */
 const utf8 = (...texts: string[]) => texts.map((text) => Buffer.from(text).toString("latin1"));
@@ -167,15 +119,15 @@ test.each<[object, boolean]>([
   [{ $ref: "#/$defs/order", $defs: { order: { properties: { order_id: {} } } } }, true],
   [{ type: "object" }, false],
   [{ properties: { order_id: {}, price: { type: "number" } } }, false],
-  [{ properties: { "Order ID": {} } }, false],
+  [{ properties: { "Order No": {} } }, false],
   [{ properties: { id: {} }, patternProperties: { "^Order": {} } }, false],
   [{ properties: { id: {} }, additionalProperties: { type: "integer" } }, false],
 ])("compares a header with the JSON Schema %j; warns once: %s", async (schema, warns) => {
   const file = join(folder, "schema.json");
   await writeFile(file, JSON.stringify(schema));
   const args = ["--header", "--schema", `json:header-${topics}`, "--schema-file", file];
-  const { code, stderr } = await send("a.csv", "Order ID,Price\n1,2\n3,4\n", ...args);
-  const warnings = stderr.match(/no column of the header matches.*"Order ID".*"order_id"/g) ?? [];
+  const { code, stderr } = await send("a.csv", "Order No,Price\n1,2\n3,4\n", ...args);
+  const warnings = stderr.match(/no column of the header matches.*"Order No".*"order_id"/g) ?? [];
   expect([code, warnings.length, stderr.includes("no column")]).toEqual([0, warns ? 1 : 0, warns]);
 });
 
@@ -313,7 +265,7 @@ describe("CSV", () => {
 
     test.each([
       ["it may be a row", "0,c-6\nid,customer\n1,c-7\n", "--skip-lines 1"],
-      ["few columns below it are fields", "Orders\nid,name,city\n1,a,b\n", "--skip-lines"],
+      ["no column below it is a field", "Orders\nno,name,city\n1,a,b\n", "--skip-lines 1"],
     ])("is not skipped if %s", async (_, content, hint) => {
       const { code, payloads, stderr } = await sendWithSchema(content);
       expect([code, payloads, stderr]).toEqual([1, [], expect.stringContaining(hint)]);
@@ -328,7 +280,8 @@ describe("CSV", () => {
     const content = "Orders of July\n\nid,customer\n1,c-7\n";
     const rejected = await send("a.csv", content, ...byName);
     expect(rejected).toMatchObject({ code: 1, payloads: [] });
-    expect(rejected.stderr).toMatch(
+    expect(rejected.stderr).toMatch(/the header of .* seems to be on line 3; pass --skip-lines 2 /);
+    expect((await send("a.csv", content, ...byName, "--skip-lines", "0")).stderr).toMatch(
       /column "customer" not found .* on line 1 of .*: columns are "Orders of July"; use --skip-lines/,
     );
     expect(await send("a.csv", content, ...byName, "--skip-lines", "2")).toMatchObject({ code: 0, keys: ["c-7"] });
@@ -538,16 +491,4 @@ test.each([
   ["sends them in text", "tea", [], ["", " ", "tea"]],
 ])("leading blank lines: %s", async (_, line, args, payloads) => {
   expect(await send("input", `\n \n${line}\n`, ...args)).toMatchObject({ code: 0, payloads });
-});
-
-test.each([
-  ["Airport Name,code", 1, true],
-  ["airport_name,code", 0, false],
-])("the header %s for the Avro field airport_name exits with %d", async (header, exitCode, namesHeader) => {
-  const file = join(folder, "airport.avsc");
-  const fields = ["airport_name", "code"].map((name) => ({ name, type: "string" }));
-  await writeFile(file, JSON.stringify({ type: "record", name: "Airport", fields }));
-  const args = ["--header", "--schema", `avro:airport-${topics}`, "--schema-file", file, "--avro-encoding", "datum"];
-  const { code, stderr } = await send("a.csv", `${header}\nVienna,VIE\n`, ...args);
-  expect([code, stderr.includes(`column "Airport Name" does not fill`)]).toEqual([exitCode, namesHeader]);
 });

@@ -1,0 +1,265 @@
+// An import publishes the rows of an export and nothing else, or names the line that it cannot classify.
+
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { folder, type ProduceResult, send, topics } from "./send-file.ts";
+
+const jsonSchema = {
+  properties: { id: { type: "string" }, customer: { type: ["string", "null"] }, unitPrice: { type: "number" } },
+};
+const avroSchema = {
+  type: "record",
+  name: "Order",
+  fields: [
+    { name: "id", type: "string", default: "" },
+    { name: "customer", type: ["null", "string"], default: null },
+    { name: "unitPrice", type: "double", default: 0 },
+  ],
+};
+
+async function sendWith(type: string, definition: object | string, text: string, ...args: string[]) {
+  const file = join(folder, `schema.${type}`);
+  await writeFile(file, typeof definition === "string" ? definition : JSON.stringify(definition));
+  const schema = ["--schema", `${type}:exports-${topics}`, "--schema-file", file];
+  const result = await send("a.csv", text, "--header", "--quiet", ...schema, ...args);
+  return { ...result, stderr: result.stderr.replace(/.*registering it.*\n?/, "") };
+}
+
+const modes = {
+  json: (text: string, ...args: string[]) => sendWith("json", jsonSchema, text, ...args),
+  avro: (text: string, ...args: string[]) => sendWith("avro", avroSchema, text, "--avro-encoding", "datum", ...args),
+  objects: (text: string, ...args: string[]) => send("a.csv", text, "--header", "--quiet", "--objects", ...args),
+  records: (text: string, ...args: string[]) => send("a.csv", text, "--header", "--quiet", ...args),
+};
+type Mode = keyof typeof modes;
+const typedModes: Mode[] = ["json", "avro"];
+const allModes = Object.keys(modes) as Mode[];
+
+const objectsOf = ({ payloads }: ProduceResult) => payloads.map((payload) => JSON.parse(payload));
+const header = "id,customer,unitPrice\n";
+const rows = "A1,Ann,10.5\nA2,Bo,4\n";
+const clean = header + rows;
+const comments = (count: number) => "# exported by Ann, Bo, Cy and Di, today\n".repeat(count);
+
+async function expectPayloadsOf(mode: Mode, cleanText: string, result: ProduceResult, code: number, notice: RegExp) {
+  const expected = await modes[mode](cleanText);
+  expect([expected.code, expected.stderr]).toEqual([0, ""]);
+  expect(result).toMatchObject({ code, payloads: expected.payloads, stderr: expect.stringMatching(notice) });
+}
+
+describe("column names", () => {
+  describe.each(typedModes)("with a schema of type %s", (mode) => {
+    test.each(["Unit Price", "UnitPrice", "unit_price", "UNIT-PRICE", " unit price "])(
+      "%j fills unitPrice",
+      async (name) => expectPayloadsOf(mode, clean, await modes[mode](`ID,Customer,${name}\n${rows}`), 0, /^$/),
+    );
+  });
+
+  test("match the name or the JSON name of a Protobuf field", async () => {
+    const definition = 'syntax = "proto3"; message M { int32 unit_price = 1; int32 n = 2 [json_name = "itemCount"]; }';
+    const { code, payloads } = await sendWith("protobuf", definition, "Unit Price,Item Count\n5,7\n");
+    expect([code, payloads]).toEqual([0, ["\x08\x05\x10\x07"]]);
+  });
+
+  test.each([
+    [["id", "_id"], "ID,_ID", { id: "1", _id: "2" }],
+    [["unitPrice"], "unit_price,unitPrice", { unit_price: "1", unitPrice: "2" }],
+  ])("prefer the closest spelling of the fields %j in %s", async (fields, names, expected) => {
+    const properties = Object.fromEntries(fields.map((field) => [field, {}]));
+    expect(objectsOf(await sendWith("json", { properties }, `${names}\n1,2\n`))).toEqual([expected]);
+  });
+
+  test("are refused if they match several fields", async () => {
+    const result = await sendWith("json", { properties: { unitPrice: {}, unit_price: {} } }, "Unit Price,n\n1,2\n");
+    expect(result).toMatchObject({ code: 1, payloads: [], stderr: expect.stringContaining("matches the fields") });
+  });
+
+  test("select the key column by the same rule", async () => {
+    const byName = ["--key-from", "csv:unitPrice"];
+    expect((await modes.records("id,Unit Price\n1,2\n", ...byName)).keys).toEqual(["2"]);
+    expect(await modes.records("unit_price,Unit Price\n1,2\n", ...byName)).toMatchObject({ code: 1, keys: [] });
+  });
+
+  test.each([
+    ["a, b\n1, x\n", "x"],
+    ["a   , b   , \n1   ,    x, \n", "x"],
+    ['a, b\n1, " x "\n', " x "],
+    ["a,b\n1, x \n", " x "],
+  ])("lose their padding in %j, and so do their cells", async (text, b) => {
+    expect(objectsOf(await modes.objects(text))).toEqual([{ a: "1", b }]);
+  });
+});
+
+describe("lines above the header", () => {
+  const titles: [string, string][] = [
+    ["a title", "Orders in March\n\n"],
+    ["a padded title", ",Orders in March,\n,,\n"],
+    ["a title that names a field", "Customer\n"],
+    ["pairs of metadata", '"Source","Shop"\n"Customer","All"\n\n'],
+    ["a comment as wide as the header", "# Orders, March, final\n"],
+    ["40 comments", comments(40)],
+    ["40 lines of prose", "The figures are provisional\n".repeat(40)],
+  ];
+
+  describe.each(typedModes)("with a schema of type %s", (mode) => {
+    test.each(titles)("%s is skipped", async (_, title) =>
+      expectPayloadsOf(mode, clean, await modes[mode](title + clean), 0, /skipped lines? 1 /),
+    );
+  });
+
+  describe.each(["objects", "records"] as const)("without a schema, for %s", (mode) => {
+    test.each(titles)("%s is refused, with the option that cures it", async (_, title) => {
+      const count = String(title.split("\n").length - 1);
+      await expectPayloadsOf(mode, header, await modes[mode](title + clean), 1, RegExp(`--skip-lines ${count} `));
+      await expectPayloadsOf(mode, clean, await modes[mode](title + clean, "--skip-lines", count), 0, /^$/);
+    });
+  });
+
+  test("do not hide the separator", async () => {
+    const result = await modes.json(comments(300) + clean.replaceAll(",", ";"));
+    await expectPayloadsOf("json", clean, result, 0, /skipped lines 1 to 300 /);
+  });
+
+  test("are skipped if the schema has only some of the columns", async () => {
+    expect(objectsOf(await modes.json("Orders\nid,a,b\nA1,x,y\n"))).toEqual([{ id: "A1", a: "x", b: "y" }]);
+  });
+
+  test.each([
+    ["years as names", "Prices\nregion,2025,2026\nnorth,1,2", "--skip-lines 1 "],
+    ["no rows", "Prices\nregion,price\n", "--skip-lines 1 "],
+    ["a header in the last comment", "# Prices\n# region,price\nnorth,1\n", "--skip-lines 1 "],
+    ["more comments than one read", `${comments(2_000)}region,price\nnorth,1\n`, "--skip-lines"],
+  ])("are refused in a file with %s", async (_, text, hint) => {
+    expect(await modes.records(text)).toMatchObject({ code: 1, payloads: [], stderr: expect.stringContaining(hint) });
+  });
+
+  test.each([
+    ["#,name", "1,Ann"],
+    ["#name,city", "Ann,Rome"],
+    ["# x,y", "1,2"],
+    ['"mpg","cyl"', '"Mazda",21,6', '"Fiat",32,4'],
+    [",name", "0,Ann"],
+    ["id,text", "1,a, b, c", "2,d"],
+    ["name,text", "Ann,a, b", "Bo,c"],
+  ])("are not suspected in a file that starts with %s", async (...lines) => {
+    expect(await modes.records(`${lines.join("\n")}\n`)).toMatchObject({
+      code: 0,
+      payloads: lines.slice(1),
+      stderr: "",
+    });
+  });
+});
+
+describe.each(allModes)("a second export, for %s", (mode) => {
+  test.each([header, `\ufeff${header}`, '"ID","Customer","Unit Price"\r\n', `\n${header}`])(
+    "is appended without its header %j",
+    async (second) =>
+      expectPayloadsOf(mode, clean + rows, await modes[mode](clean + second + rows), 0, /which is a second header/),
+  );
+
+  test.each([
+    ["reordered columns", "customer,id,unitPrice\n", /line 4 .* with other columns/],
+    ["a renamed column", "id,client,unitPrice\n", /line 4 .* with other columns/],
+    ["a title", `Orders\nin April\n${header}`, /lines 4 to 5 .* --from-line 6/],
+    ["comments", comments(1) + header, /line 4 .* --from-line 5/],
+    ["a title and other columns", "Orders\ncustomer,id\n", /line 5 .* with other columns/],
+  ])("stops the import if it has %s", async (_, second, notice) =>
+    expectPayloadsOf(mode, clean, await modes[mode](clean + second + rows, "--keep-going"), 1, notice),
+  );
+
+  test("stops the import if the first has no final line ending", async () =>
+    expectPayloadsOf(
+      mode,
+      `${header}A1,Ann,10.5`,
+      await modes[mode](clean.trim() + clean),
+      1,
+      /line 3 .* line ending/,
+    ));
+});
+
+describe("a second header", () => {
+  test("below a padded title stops the import only if the first export has a title too", async () => {
+    const titled = `Orders,,\n${clean}`;
+    await expectPayloadsOf("json", clean, await modes.json(titled + titled), 1, /line 5 .* --from-line 6/);
+    await expectPayloadsOf("json", clean, await modes.json(titled + titled, "--from-line", "6"), 0, /line 6/);
+    expect((await modes.records(`${header}A0,,\n${clean}`)).payloads).toHaveLength(3);
+  });
+
+  test("of one column is refused, unless the import resumes at it", async () => {
+    const text = "word\nWord\nword\n";
+    expect(await modes.records(text)).toMatchObject({ code: 1, payloads: ["Word"] });
+    expect(await modes.records(text, "--from-line", "3")).toMatchObject({ code: 0, payloads: ["word"] });
+  });
+
+  test.each(["a,b,1", "a,x,y", "a,a,a"])("is not suspected in the row %s", async (row) => {
+    expect(await modes.records(`a,b,c\n${row}\n`)).toMatchObject({ code: 0, payloads: [row], stderr: "" });
+  });
+});
+
+describe.each(allModes)("totals, for %s", (mode) => {
+  test.each(["Total,,14.5", ",Grand total:,14.50", "Summe,,14.5\n\n", "合计,,$14.5", "TOTAL,,14.52"])(
+    "are skipped in %j",
+    async (last) => expectPayloadsOf(mode, clean, await modes[mode](clean + last), 0, /skipped line 4 .* totals/),
+  );
+
+  test.each([",,14.5", "Total,all,14.5", "Total,2,14.5"])("are refused in %j", async (last) => {
+    await expectPayloadsOf(mode, clean, await modes[mode](clean + last), 1, /line 4: .* --totals skip/);
+    await expectPayloadsOf(mode, clean, await modes[mode](clean + last, "--totals", "skip"), 0, /skipped line 4/);
+  });
+
+  test.each(["A3,Total,4", "A3,Total,14.5", "Total,,4", "Totality,,14.5", "A3,,14.5", "Total,,0"])(
+    "are not suspected in %j",
+    async (last) =>
+      expect(await modes[mode](clean + last)).toMatchObject({ code: 0, payloads: { length: 3 }, stderr: "" }),
+  );
+});
+
+describe("totals", () => {
+  test.each([
+    ["subtotals", `${clean}Subtotal,,14.5\n${rows}Subtotal,,14.5\nTotal,,29\n`, 4],
+    ["two exports", `${clean}${clean}Total,,14.5\n`, 4],
+    ["decimal commas", "id;who;sum\nA1;Ann;1.000,50\nA2;Bo;-4\nGesamt;;996,50\n", 2],
+  ])("are skipped in a file with %s", async (_, text, length) => {
+    expect(await modes.records(text)).toMatchObject({ code: 0, payloads: { length } });
+  });
+
+  test.each([
+    ["an unknown label", `${clean}A3,Cy,1\nAltogether,,15.5\n`, 3],
+    ["only two columns", "customer,amount\nAnn,1\nBo,2\nTotal,3\n", 2],
+    ["only one row", `${header}A1,Ann,4\nTotal,,4\n`, 1],
+  ])("are refused in a file with %s", async (_, text, length) => {
+    expect(await modes.records(text)).toMatchObject({ code: 1, payloads: { length } });
+  });
+
+  test.each([
+    "customer,amount\nAnn,1\nBo,2\nCy,3\n",
+    "customer,count,amount\nAnn,1,10\nTotal,1,4\n",
+    "id,customer,note,amount\nA1,Ann,x,1\nA2,Bo,x,1\nA3,Cy,x,1\nA4,Di,,3\n",
+  ])("are not suspected in %j", async (text) => {
+    expect(await modes.records(text)).toMatchObject({ code: 0, stderr: "" });
+  });
+
+  test("are skipped when an import is resumed, and sent on request", async () => {
+    const text = `${clean}Total,,14.5\n`;
+    expect(await modes.records(text, "--from-line", "4")).toMatchObject({ code: 0, payloads: [] });
+    expect(await modes.records(text, "--totals", "send")).toMatchObject({ payloads: { length: 3 }, stderr: "" });
+    expect((await send("a.csv", text, "--totals", "send")).stderr).toContain("--totals requires --header");
+  });
+});
+
+describe("a quoted empty cell", () => {
+  test.each([
+    ["PostgreSQL", 'id,customer\nA1,""\nA2,\n', ["", null]],
+    ["PostgreSQL without NULL", 'id,customer\n"A1",""\n', [""]],
+    ["an exporter that quotes all but NULL", '"id","customer"\n"A1",""\n"A2",\n', ["", null]],
+    ["an exporter that quotes everything", '"id","customer",\n"A1","",\n', [null]],
+  ])("from %s keeps its meaning", async (_, text, customers) => {
+    expect(objectsOf(await modes.json(text)).map(({ customer }) => customer)).toEqual(customers);
+  });
+
+  test("selects the string of an Avro union, and leaves a number to its default", async () => {
+    const { payloads } = await modes.avro('id,customer,unitPrice\nA,"",""\nA,,\n');
+    expect(payloads).toEqual([`\x02A\x02\x00${"\0".repeat(8)}`, `\x02A\x00${"\0".repeat(8)}`]);
+  });
+});
