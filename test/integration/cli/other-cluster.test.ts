@@ -42,6 +42,7 @@ test.each([
   ["consume", ["consume", topic, "--for", "1s"]],
   ["dead-letters replay", ["dead-letters", "replay", topic, "--skip-topic-check"]],
   ["bench", ["bench", "--for", "1s"]],
+  ["produce", ["produce", topic]],
 ])("%s refuses the variable of another cluster, and changes nothing", async (_, args) => {
   const [usual, other] = [await startCluster(0, legacy), await startCluster(0, legacy)];
   const { code, stderr } = await run([...args, "--broker", other.url], "", variablesOf(usual));
