@@ -105,10 +105,9 @@ class RowFilter {
     if (this.#isHeader(texts, names)) {
       return this.#checkSecondHeader(line);
     }
-    const problem = this.#describeOtherHeader(texts, names);
-    if (problem) {
-      const reason = `line ${line.number} of ${this.#options.name} ${problem}; ${separateFilesHint}`;
-      return { firstLine: this.#titleStart ?? line.number, reason };
+    const otherHeader = this.#checkOtherHeader(line, texts, names);
+    if (otherHeader) {
+      return otherHeader;
     }
     this.#observeQuoting(line);
     const { totals } = this.#options;
@@ -135,33 +134,43 @@ class RowFilter {
       const problem = `${describeLines(firstLine, number - 1)} of ${name} may be the title of the second header on line ${number}`;
       return { firstLine, reason: `${problem}; ${separateFilesHint}, or resume with --from-line ${number}` };
     }
-    if (this.#nameSet.size > 1) {
-      return this.#skip(line, "a second header");
-    }
-    const problem = new Error(`the record may be a second header; if it is data, --from-line ${number} sends it`);
-    return number === fromLine ? line : { ...line, problem };
+    return this.#nameSet.size > 1 ? this.#skip(line, "a second header") : this.#suspect(line, "a second header");
   }
 
-  /** Recognizes a second header below which the rows would be misread. */
-  #describeOtherHeader(texts: readonly string[], names: readonly string[]): string | undefined {
+  /** Recognizes a second header that differs from the first. */
+  #checkOtherHeader(line: Line, texts: readonly string[], names: readonly string[]): Line | Stop | undefined {
     const known = new Set(names.filter((name) => this.#nameSet.has(name)));
     if (known.size === 0) {
       return undefined;
     }
+    const stop = (problem: string): Stop => ({
+      firstLine: this.#titleStart ?? line.number,
+      reason: `line ${line.number} of ${this.#options.name} ${problem}; ${separateFilesHint}`,
+    });
     const last = this.#names.length - 1;
-    if (last > 0 && names.length === 2 * last + 1 && isSameRow(names.slice(last + 1), this.#names.slice(1))) {
-      return "ends with a second header, because the line ending before it is missing";
+    if (names.length === 2 * last + 1 && last > 0 && isSameRow(names.slice(last + 1), this.#names.slice(1))) {
+      return stop("ends with a second header, because the line ending before it is missing");
     }
     const others = texts.filter((_, i) => !known.has(names[i] as string));
-    return known.size > 1 && isMostOf(known.size, this.#names) && !hasNumber(others)
-      ? "is a second header, with other columns"
-      : undefined;
+    if (known.size === 1 || !isMostOf(known.size, this.#names) || hasNumber(others)) {
+      return undefined;
+    }
+    // Below moved columns, every row would be misread. Otherwise, the record may be a row of labels, or data.
+    return names.some((name, i) => known.has(name) && name !== this.#names[i])
+      ? stop("is a second header, with the columns in other places")
+      : this.#suspect(line, "a second header, with other columns");
+  }
+
+  /** Fails a line, unless the user overrules the suspicion by resuming at it. */
+  #suspect(line: Line, what: string): Line {
+    const problem = new Error(`the record may be ${what}; if it is data, --from-line ${line.number} sends it`);
+    return line.number === this.#options.fromLine ? line : { ...line, problem };
   }
 
   /** A row with empty cells looks like a padded title, so it counts only if the first export had a title too. */
   #mayBeTitle(texts: readonly string[]): boolean {
     const isNarrow = countFilled(texts) < this.#nameSet.size && (texts.length === 1 || this.#header.number > 1);
-    return isNarrow || isComment(texts[0]);
+    return isNarrow || isComment(texts);
   }
 
   /** An exporter that writes `""` for NULL quotes all names and cells. */

@@ -14,9 +14,9 @@ export interface HeaderPosition {
   readonly isCertain: boolean;
 }
 
-/** Whether a line is a comment. Column names such as `#id` have no space after the sign. */
-export function isComment(text: string | undefined): boolean {
-  return /^#(?![^\s#])/.test(text ?? "");
+/** Whether a line, or its cells, are a comment. Column names such as `#` and `#id` have no space after the sign. */
+export function isComment(line: string | Texts): boolean {
+  return /^#(?![^\s#])/.test(String(line));
 }
 
 /** Whether a record has a number, date or time, which is rare for a header. */
@@ -41,7 +41,7 @@ export function findHeader(lines: readonly Line[], types: ColumnTypes | undefine
   const header = records[index] ?? [];
   const byShape = findByShape(records);
   if (maxCount > 0 && (index === byShape || isMostOf(maxCount, header))) {
-    const isTitle = (texts: Texts) => isComment(texts[0]) || countFilled(texts) < countFilled(header);
+    const isTitle = (texts: Texts) => isComment(texts) || countFilled(texts) < countFilled(header);
     return { index, isCertain: records.slice(0, index).every(isTitle) };
   }
   return counts[0] === 0 ? { index: byShape, isCertain: byShape === 0 } : { index: 0, isCertain: true };
@@ -49,7 +49,7 @@ export function findHeader(lines: readonly Line[], types: ColumnTypes | undefine
 
 /** Returns the index of the record below the comments at which the table reaches its width. */
 function findByShape(records: readonly Texts[]): number {
-  const start = records.findIndex((texts) => !isComment(texts[0]));
+  const start = records.findIndex((texts) => !isComment(texts));
   const [lastComment, first] = [records[start - 1], records[start]];
   if (!first) {
     // The header follows these comments, or is the last of them.
@@ -67,15 +67,18 @@ function findByShape(records: readonly Texts[]): number {
   return header;
 }
 
-/** Tells a header from a row that is too wide, because of an unquoted separator or R's row names. */
+/** Tells a header from a row that is too wide, because of an unquoted separator, a side note or R's row names. */
 function startsTable(texts: Texts, widthAbove: number, below: readonly Texts[]): boolean {
   const hasSameLength = ({ length }: Texts) => length === texts.length;
-  return hasNumber(texts)
-    ? widthOf(texts) > widthAbove + 1 && below.every(hasSameLength)
-    : below.length === 0 || below.some(hasSameLength);
+  if (hasNumber(texts)) {
+    return widthOf(texts) > widthAbove + 1 && below.every(hasSameLength);
+  }
+  const hasSideNote = widthOf(texts) <= texts.findLastIndex(Boolean);
+  const continuesTable = widthAbove > 1 && (hasSideNote || below.some(({ length }) => length === widthAbove));
+  return !continuesTable && (below.length === 0 || below.some(hasSameLength));
 }
 
-/** Ignores the empty cells with which a spreadsheet pads a title. */
+/** Ignores the empty cells with which a spreadsheet pads a title. Leading ones count, as they head an index. */
 function widthOf(texts: Texts): number {
-  return texts.findLastIndex(Boolean) + 1;
+  return Math.max(0, texts.findIndex(Boolean)) + countFilled(texts);
 }

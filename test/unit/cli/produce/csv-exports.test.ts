@@ -121,12 +121,30 @@ describe("lines above the header", () => {
     await expectPayloadsOf("json", clean, result, 0, /skipped lines 1 to 300 /);
   });
 
+  test("are skipped below those that --skip-lines names", async () => {
+    await expectPayloadsOf(
+      "json",
+      clean,
+      await modes.json(`Orders\nMarch\n${clean}`, "--skip-lines", "1"),
+      0,
+      /line 2 /,
+    );
+  });
+
+  test("are not suspected above a header that names a field, or is malformed", async () => {
+    expect((await modes.json("id,a\nx,y,z\n")).stderr).toContain("line 2: column 3 has no name");
+    expect((await modes.objects('"a"b,c\nx,y\n')).stderr).toContain("invalid header on line 1");
+  });
+
   test("are skipped if the schema has only some of the columns", async () => {
     expect(objectsOf(await modes.json("Orders\nid,a,b\nA1,x,y\n"))).toEqual([{ id: "A1", a: "x", b: "y" }]);
   });
 
   test.each([
     ["years as names", "Prices\nregion,2025,2026\nnorth,1,2", "--skip-lines 1 "],
+    ["years as names, below a comment", "# Prices\nregion,2025,2026\nnorth,1,2\n", "--skip-lines 1 "],
+    ["a title in its first and last column", "Prices,,today\nregion,item,price\nnorth,a,1\n", "--skip-lines 1 "],
+    ["an empty column", "Prices\nregion,,price\nnorth,,1\n", "--skip-lines 1 "],
     ["no rows", "Prices\nregion,price\n", "--skip-lines 1 "],
     ["a header in the last comment", "# Prices\n# region,price\nnorth,1\n", "--skip-lines 1 "],
     ["more comments than one read", `${comments(2_000)}region,price\nnorth,1\n`, "--skip-lines"],
@@ -135,7 +153,9 @@ describe("lines above the header", () => {
   });
 
   test.each([
-    ["#,name", "1,Ann"],
+    ["#,name", "INV-1,Ann"],
+    ["name,city,,", "Ann,Oslo,,", "Bo,Rome,,moved", "Cy,Bern,,"],
+    ["level,text", "WARN,full, retrying", "INFO,ok", "WARN,slow, retrying"],
     ["#name,city", "Ann,Rome"],
     ["# x,y", "1,2"],
     ['"mpg","cyl"', '"Mazda",21,6', '"Fiat",32,4'],
@@ -159,11 +179,10 @@ describe.each(allModes)("a second export, for %s", (mode) => {
   );
 
   test.each([
-    ["reordered columns", "customer,id,unitPrice\n", /line 4 .* with other columns/],
-    ["a renamed column", "id,client,unitPrice\n", /line 4 .* with other columns/],
+    ["reordered columns", "customer,id,unitPrice\n", /line 4 .* in other places/],
     ["a title", `Orders\nin April\n${header}`, /lines 4 to 5 .* --from-line 6/],
     ["comments", comments(1) + header, /line 4 .* --from-line 5/],
-    ["a title and other columns", "Orders\ncustomer,id\n", /line 5 .* with other columns/],
+    ["a title and other columns", "Orders\ncustomer,id\n", /line 5 .* in other places/],
   ])("stops the import if it has %s", async (_, second, notice) =>
     expectPayloadsOf(mode, clean, await modes[mode](clean + second + rows, "--keep-going"), 1, notice),
   );
@@ -192,6 +211,17 @@ describe("a second header", () => {
     expect(await modes.records(text, "--from-line", "3")).toMatchObject({ code: 0, payloads: ["word"] });
   });
 
+  test("with another name is refused, and can be sent or skipped", async () => {
+    const text = "key,en,de\nhello,Hello,Hallo\ncode,en,de\nbye,Bye,Ciao\n";
+    expect(await modes.records(text)).toMatchObject({ code: 1, payloads: { length: 1 } });
+    expect(await modes.records(text, "--from-line", "3")).toMatchObject({ code: 0, payloads: { length: 2 } });
+    expect(await modes.records(text, "--from-line", "4")).toMatchObject({ code: 0, payloads: { length: 1 } });
+  });
+
+  test("is not reported again when an import resumes below it", async () => {
+    expect(await modes.records(clean + clean, "--from-line", "5")).toMatchObject({ code: 0, stderr: "" });
+  });
+
   test.each(["a,b,1", "a,x,y", "a,a,a"])("is not suspected in the row %s", async (row) => {
     expect(await modes.records(`a,b,c\n${row}\n`)).toMatchObject({ code: 0, payloads: [row], stderr: "" });
   });
@@ -203,7 +233,7 @@ describe.each(allModes)("totals, for %s", (mode) => {
     async (last) => expectPayloadsOf(mode, clean, await modes[mode](clean + last), 0, /skipped line 4 .* totals/),
   );
 
-  test.each([",,14.5", "Total,all,14.5", "Total,2,14.5"])("are refused in %j", async (last) => {
+  test.each([",,14.5", "Total 2026,,14.5", "Total,all,14.5", "Total,2,14.5"])("are refused in %j", async (last) => {
     await expectPayloadsOf(mode, clean, await modes[mode](clean + last), 1, /line 4: .* --totals skip/);
     await expectPayloadsOf(mode, clean, await modes[mode](clean + last, "--totals", "skip"), 0, /skipped line 4/);
   });
@@ -219,6 +249,10 @@ describe("totals", () => {
   test.each([
     ["subtotals", `${clean}Subtotal,,14.5\n${rows}Subtotal,,14.5\nTotal,,29\n`, 4],
     ["two exports", `${clean}${clean}Total,,14.5\n`, 4],
+    ["rounded integers", `${header}A1,Ann,30\nA2,Bo,31\nTotal,,60\n`, 2],
+    ["a balance of zero", `${header}A1,Ann,0.10\nA2,Bo,0.20\nA3,Cy,(0.30)\nTotal,,0.00\n`, 3],
+    ["currencies", "id,who,a,b,c\nA1,Ann,1 kr,R$ 2,EUR -1\nA2,Bo,2 kr,R$ 2,EUR 3\nTotal,,3 kr,R$ 4,EUR 2\n", 2],
+    ["an unused column", "id,who,a,b\nA1,Ann,1,0\nA2,Bo,2,0\nTotal,,3,0\n", 2],
     ["decimal commas", "id;who;sum\nA1;Ann;1.000,50\nA2;Bo;-4\nGesamt;;996,50\n", 2],
   ])("are skipped in a file with %s", async (_, text, length) => {
     expect(await modes.records(text)).toMatchObject({ code: 0, payloads: { length } });
@@ -226,6 +260,7 @@ describe("totals", () => {
 
   test.each([
     ["an unknown label", `${clean}A3,Cy,1\nAltogether,,15.5\n`, 3],
+    ["further text", "id,who,a,b\nA1,Ann,1,x\nA2,Bo,2,y\nTotal,,3,z\n", 2],
     ["only two columns", "customer,amount\nAnn,1\nBo,2\nTotal,3\n", 2],
     ["only one row", `${header}A1,Ann,4\nTotal,,4\n`, 1],
   ])("are refused in a file with %s", async (_, text, length) => {
@@ -234,6 +269,10 @@ describe("totals", () => {
 
   test.each([
     "customer,amount\nAnn,1\nBo,2\nCy,3\n",
+    "id,name,email\n1,Ann,a\n2,Bo,b\n3,Cy,c\n6,Di,\n",
+    "day,rain,wind\nMon,0.0,5\nTue,0.2,4\nWed,0.0,3\nThu,0.2,\n",
+    "name,count,price\nColgate,1,2.5\nCrest,1,3.1\nColgate Total,2,4.2\n",
+    "customer,note,count\nAnn,a,1\nBo,b,2\nTotal,,4\n",
     "customer,count,amount\nAnn,1,10\nTotal,1,4\n",
     "id,customer,note,amount\nA1,Ann,x,1\nA2,Bo,x,1\nA3,Cy,x,1\nA4,Di,,3\n",
   ])("are not suspected in %j", async (text) => {
