@@ -24,14 +24,15 @@
 //                                 topics on 10 brokers; exits with 1 if the ratio exceeds 1.2
 //   npm run bench -- telemetry    CPU overhead of OpenTelemetry per message, by sampling ratio
 //   npm run bench -- features     CPU time per message of schemas, an interceptor, telemetry, requests and the README's
-//                                 example, at 1 and 50 kB, compared with raw bytes, hand-written code and nats.js; a
-//                                 round has a fixed number of messages; --rows matches names like "send, 1 kB: Zod"
-//   npm run bench -- paths        CPU time of stripping, validation in consumers, a CSV import and a replay of dead
-//                                 letters, at the usual size and at ten times that; a growth above 10 is faster than
+//                                 example, at 1 and 50 kB, compared with raw bytes, hand-written code and nats.js; each
+//                                 row has its own process; "consume" drains a backlog, whereas "live" is fed while it
+//                                 reads; --rows matches names like "send, 1 kB: Zod"
+//   npm run bench -- paths        CPU time of stripping, transforms, validation, Avro times, a CSV import and a replay of
+//                                 dead letters, at the usual size and at ten times that; a growth above 10 is faster than
 //                                 the input's; the CLI runs in the benchmark's process, so its start is not included
 //
 //   --rounds N          number of rounds (default: 5 for rates, 3 for wan, otherwise 10)
-//   --seconds N         duration of each row in each round (default: 10 for wan, otherwise 2)
+//   --seconds N         duration of each row in each round (default: 10 for wan, 0.5 for features, otherwise 2)
 //   --rtt N             round-trip time for wan, in milliseconds (default: 150)
 //   --json              print JSON
 //   --transport NAME    node or socket; for rates also fetch (through Envoy, if installed) or workerd (a Worker with
@@ -46,6 +47,7 @@
 //                       the imports of wan accept several folders, separated by commas
 //
 // Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
+// For features, DANUBE_TEST_METRICS_URL names their metrics, unless those are on the usual port.
 //
 // The benchmark also runs as `bun bench/main.ts` and `deno run -A bench/main.ts`. cold always starts all runtimes.
 //
@@ -85,8 +87,8 @@
 // with the linked sources and with the tarball. nats.js comes from npm on all runtimes. An uncounted first run warms the
 // files, and the caches that a runtime has by default.
 //
-// Rows alternate in rounds, after an uncounted warm-up round, and each number is the median of its rounds. On shared
-// machines, numbers from different runs are not comparable, so compare the rows within one run.
+// Rows alternate in rounds, after an uncounted warm-up round, and a rate is the median of its rounds. A CPU time per
+// message is their mean. On shared machines, numbers from different runs are not comparable, so compare the rows within one run.
 
 import process from "node:process";
 import { parseArgs } from "node:util";
@@ -127,7 +129,7 @@ const { values, positionals } = parseArgs({
 const [benchmark = "rates", ...extraArgs] = positionals;
 const { json, against } = values;
 const [rttMs, messages] = [Number(values.rtt), Number(values.messages)];
-const seconds = Number(values.seconds ?? (benchmark === "wan" ? 10 : 2));
+const seconds = Number(values.seconds ?? (benchmark === "wan" ? 10 : benchmark === "features" ? 0.5 : 2));
 const rounds = Number(values.rounds ?? (benchmark === "rates" ? 5 : benchmark === "wan" ? 3 : 10));
 const serverThreads = values["server-threads"] === undefined ? undefined : Number(values["server-threads"]);
 const transports = transportNames.filter((name) => values.transport.includes(name));
@@ -162,7 +164,7 @@ if (extraArgs.length > 0 || !areNumbersValid || !areNamesValid || !rows) {
 } else if (benchmark === "scale") {
   process.exitCode = (await benchScale(rounds, json)) ? 0 : 1;
 } else if (benchmark === "features") {
-  await benchFeatures({ against, rounds, json, rows });
+  await benchFeatures({ against, rounds, seconds, json, rows });
 } else if (benchmark === "paths") {
   await benchPaths({ against, rounds, json, rows });
 } else if (benchmark === "telemetry") {

@@ -5,7 +5,7 @@ import { clientRows } from "./client-rows.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import type { Measurement, Row } from "./row.ts";
 import { type Server, withBroker } from "./servers.ts";
-import { formatInteger, medianRatios } from "./table.ts";
+import { formatInteger, ratiosOf } from "./table.ts";
 import { payload } from "./workloads.ts";
 
 export interface RustComparisonOptions extends RunSettings {
@@ -46,7 +46,7 @@ async function compare(pairs: readonly Pair[], server: Server, options: RustComp
     for (const { ours, theirs } of pairs) {
       const [ourResult, theirResult] = [measurementOf(ours, measurements), measurementOf(theirs, measurements)];
       log(
-        `round ${round}: ${formatResult(ours, ourResult)}; ${formatResult(theirs, theirResult)}; ${formatRatio(medianRatios([ourResult], [theirResult]))}`,
+        `round ${round}: ${formatResult(ours, ourResult)}; ${formatResult(theirs, theirResult)}; ${formatRatio(ratiosOf([ourResult], [theirResult]))}`,
       );
     }
   });
@@ -55,7 +55,7 @@ async function compare(pairs: readonly Pair[], server: Server, options: RustComp
       ours: results.map((measurements) => measurementOf(ours, measurements)),
       theirs: results.map((measurements) => measurementOf(theirs, measurements)),
     };
-    return { ours: ours.name, theirs: theirs.name, ...medianRatios(samples.ours, samples.theirs), rounds: samples };
+    return { ours: ours.name, theirs: theirs.name, ...ratiosOf(samples.ours, samples.theirs), rounds: samples };
   });
   for (const { ours, theirs, ...medians } of result) {
     log(`median of ${rounds} rounds: "${ours}" vs. "${theirs}": ${formatRatio(medians)}`);

@@ -2,7 +2,7 @@ import { otherCheckoutName } from "./checkout.ts";
 import type { Measurement, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 
-/** A row of the result: medians of all rounds. */
+/** A row of the result: the median rate and the mean CPU time. A median would leave out rare garbage collections. */
 export interface Line extends Measurement {
   server: ServerName;
   name: string;
@@ -10,10 +10,7 @@ export interface Line extends Measurement {
   rounds: Measurement[];
 }
 
-/**
- * A comparison with another row of the same server. Uses the median of per-round ratios, because noise in a round
- * affects both rows.
- */
+/** A comparison with another row of the same server. */
 interface Comparison {
   /** The name of the other row. */
   of: string;
@@ -30,21 +27,24 @@ export function summarizeRows(rows: readonly Row[], rounds: readonly (readonly M
       server: row.server,
       name: row.name,
       perSecond: median(samples.map((sample) => sample.perSecond)),
-      cpuMicros: median(samples.map((sample) => sample.cpuMicros)),
+      cpuMicros: meanCpuMicros(samples),
       beside: [...findBaselines(row, rows), ...findCounterparts(row, rows)].map((other) => ({
         of: other.name,
-        ...medianRatios(samples, samplesOf(other)),
+        ...ratiosOf(samples, samplesOf(other)),
       })),
       rounds: samples,
     };
   });
 }
 
-/** Returns the medians of the per-round ratios. */
-export function medianRatios(samples: readonly Measurement[], baselineSamples: readonly Measurement[]): Measurement {
-  const ratio = (select: (sample: Measurement) => number) =>
-    median(samples.map((sample, round) => select(sample) / select(baselineSamples[round] as Measurement)));
-  return { perSecond: ratio((sample) => sample.perSecond), cpuMicros: ratio((sample) => sample.cpuMicros) };
+/** Compares the mean CPU times, and the rates round by round, because noise in a round affects both rows. */
+export function ratiosOf(samples: readonly Measurement[], baselineSamples: readonly Measurement[]): Measurement {
+  const rates = samples.map(({ perSecond }, round) => perSecond / (baselineSamples[round] as Measurement).perSecond);
+  return { perSecond: median(rates), cpuMicros: meanCpuMicros(samples) / meanCpuMicros(baselineSamples) };
+}
+
+export function meanCpuMicros(samples: readonly Measurement[]): number {
+  return samples.reduce((sum, { cpuMicros }) => sum + cpuMicros, 0) / samples.length;
 }
 
 function findCounterparts({ server, name }: Row, rows: readonly Row[]): Row[] {

@@ -1,102 +1,125 @@
 import process from "node:process";
 import { connect as connectNats, type NatsConnection } from "@nats-io/transport-node";
-import * as api from "@opentelemetry/api";
 import type { Danube } from "../../src/entries/main.ts";
 import { otherCheckoutName } from "../checkout.ts";
 import { withNats } from "../nats.ts";
-import { formatRunInfo, getRunInfo, runRounds } from "../rounds.ts";
+import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "../rounds.ts";
 import type { Row } from "../row.ts";
 import { withBroker } from "../servers.ts";
 import { print, summarizeRows } from "../table.ts";
-import { createTracerProvider, startOpenTelemetry } from "../telemetry.ts";
-import { measureBatches } from "./measure.ts";
 import { createOrder } from "./orders.ts";
-import { createPrograms, loadLibrary, type Program } from "./programs.ts";
-import { consuming, natsWorkload, requesting, requestingByHand, sending, type Workload } from "./workloads.ts";
+import { createPrograms, type Library, loadLibrary, natsRowName, type Program } from "./programs.ts";
+import { type Action, measureRemoteRow, type RowSpec, startRemoteRow } from "./remote-row.ts";
+import { createNatsStream, feeding, natsSending, newTopic, type Workload } from "./workloads.ts";
 
-interface Settings {
-  rounds: number;
+interface Settings extends RunSettings {
   json: boolean;
   rows: RegExp;
   against: string | undefined;
 }
 
+/** What the rows' counterparts in this process share. */
+interface Context extends Pick<RowSpec, "client" | "natsServers"> {
+  library: Library;
+  nats: NatsConnection | undefined;
+}
+
 /** A batch stays below the 256 messages that brokers keep for each of the three partitions. */
 const sizes = [
-  { kilobytes: 1, batchSize: 600, batches: 4, warmUpRounds: 8 },
-  { kilobytes: 50, batchSize: 150, batches: 1, warmUpRounds: 2 },
+  { kilobytes: 1, batchSize: 600, warmUpBatches: 40 },
+  { kilobytes: 50, batchSize: 150, warmUpBatches: 8 },
 ];
-const tables = sizes.flatMap((size) => ["send", "consume", "request"].map((action) => ({ ...size, action })));
+const actions: readonly Action[] = ["send", "consume", "live", "request"];
+const tables = sizes.flatMap((size) => actions.map((action) => ({ ...size, action })));
 type Table = (typeof tables)[number];
-type Workloads = [name: string, create: () => Promise<Workload>][];
 
 /** Measures the CPU time of schemas, interceptors, telemetry and requests; see main.ts. */
 export async function benchFeatures(settings: Settings): Promise<void> {
-  startOpenTelemetry();
-  api.trace.setGlobalTracerProvider(createTracerProvider(1));
   await withBroker(({ brokers, description }) =>
-    withNats(async (_, servers) => {
-      const { seconds: __, ...runInfo } = { ...getRunInfo({ ...settings, seconds: 0 }), server: description };
+    withNats(async (_, natsServers) => {
+      const runInfo = { ...getRunInfo(settings), server: description };
       console.log(settings.json ? JSON.stringify(runInfo) : formatRunInfo(runInfo));
-      const nats = servers ? await connectNats({ servers }) : undefined;
+      const nats = natsServers ? await connectNats({ servers: natsServers }) : undefined;
+      const client = { brokers, metrics: process.env["DANUBE_TEST_METRICS_URL"]?.split(",") };
+      const context = { library: await loadLibrary(process.cwd()), client, nats, natsServers };
       for (const table of tables) {
-        await runTable(table, settings, brokers, nats);
+        await runTable(table, settings, context);
       }
       await nats?.close();
     }),
   );
 }
 
-async function runTable(table: Table, settings: Settings, brokers: string[], nats?: NatsConnection): Promise<void> {
-  const { action, kilobytes, warmUpRounds } = table;
+function rowNamesOf({ action, kilobytes }: Table, { library, nats }: Context): string[] {
+  const programs = Object.entries(createPrograms(library, kilobytes));
+  const names = programs.filter(([, { hasConsumer }]) => action === "send" || !hasConsumer).map(([name]) => name);
+  return action === "request" ? ["request", "request, by hand"] : [...names, ...(nats ? [natsRowName] : [])];
+}
+
+async function runTable(table: Table, settings: Settings, context: Context): Promise<void> {
+  const { action, kilobytes, batchSize, warmUpBatches } = table;
+  const { client, natsServers } = context;
   const title = `${action}, ${kilobytes} kB`;
-  const clients: Danube[] = [];
+  await using danube = context.library.connect({ ...client, onEvent() {} });
+  using processes = new DisposableStack();
 
-  async function workloadsOf(root: string): Promise<Workloads> {
-    const library = await loadLibrary(root);
-    function open(program?: Program): Danube {
-      const danube = library.connect({ ...program?.client, brokers, onEvent() {} });
-      clients.push(danube);
-      return danube;
+  async function createRow(name: string, root: string): Promise<Row> {
+    const topic = name === natsRowName ? await createNatsStream(context.nats as NatsConnection) : newTopic();
+    const publisher = await startCounterpart(table, name, topic, danube, context);
+    const row = processes.use(await startRemoteRow({ root, action, name, kilobytes, topic, client, natsServers }));
+    async function runBatch(): Promise<number> {
+      const published = publisher?.run(batchSize);
+      await (action === "live" ? undefined : published);
+      await Promise.all([row.run(batchSize), published]);
+      return batchSize;
     }
-    if (action === "request") {
-      const payload = new Uint8Array(1_000 * kilobytes);
-      return [
-        ["request", () => requesting(open(), payload)],
-        ["request, by hand", () => requestingByHand(open(), payload)],
-      ];
+    for (let i = 0; i < warmUpBatches; i++) {
+      await runBatch();
     }
-    const start = action === "send" ? sending : consuming;
-    const programs = Object.entries(createPrograms(library, kilobytes));
-    return programs.map(([name, program]) => [name, () => start(open(program), program)]);
+    const baselines = ["bytes", ...["by hand", "nats.js", "turned off"].map((suffix) => `${name}, ${suffix}`)];
+    return {
+      server: "broker",
+      name,
+      inFlight: 0,
+      baselines,
+      run: (seconds) => measureRemoteRow(row, seconds, runBatch),
+    };
   }
 
-  const workloads = await workloadsOf(process.cwd());
-  if (nats && action !== "request") {
-    workloads.push(["Zod, nats.js", () => natsWorkload(nats, action, createOrder(kilobytes))]);
-  }
-  const isSelected = ([name]: Workloads[number]) => settings.rows.test(`${title}: ${name}`);
-  const others = new Map(settings.against ? await workloadsOf(settings.against) : []);
   const rows: Row[] = [];
-  for (const [name, create] of workloads.filter(isSelected)) {
-    rows.push(toRow(name, await create(), table));
-    const other = await others.get(name)?.();
-    if (other) {
-      rows.push(toRow(otherCheckoutName(name), other, table));
+  for (const name of rowNamesOf(table, context).filter((name) => settings.rows.test(`${title}: ${name}`))) {
+    rows.push(await createRow(name, process.cwd()));
+    if (settings.against && name !== natsRowName) {
+      rows.push({ ...(await createRow(name, settings.against)), name: otherCheckoutName(name), baselines: [] });
     }
   }
   if (rows.length > 0) {
-    const lines = summarizeRows(rows, (await runRounds(rows, warmUpRounds + settings.rounds, 0)).slice(warmUpRounds));
+    const lines = summarizeRows(rows, await runRounds(rows, settings.rounds, settings.seconds));
     if (settings.json) {
       console.log(JSON.stringify({ title, rows: lines }));
     } else {
       print(title, lines);
     }
   }
-  await Promise.all(clients.map((danube) => danube.close()));
 }
 
-function toRow(name: string, workload: Workload, { batchSize, batches }: Table): Row {
-  const run = () => measureBatches(workload, batchSize, batches);
-  return { server: "broker", name, inFlight: 0, baselines: ["bytes", `${name}, by hand`, `${name}, nats.js`], run };
+/** Starts the other end of a row's topic. Returns the publisher of a row that consumes. */
+async function startCounterpart(
+  { action, kilobytes }: Table,
+  name: string,
+  topic: string,
+  danube: Danube,
+  { library, nats }: Context,
+): Promise<Workload | undefined> {
+  const isConsumer = action === "consume" || action === "live";
+  if (name === natsRowName) {
+    return isConsumer ? natsSending(nats as NatsConnection, topic, createOrder(kilobytes)) : undefined;
+  }
+  const program: Program | undefined = createPrograms(library, kilobytes)[name];
+  if (program?.hasConsumer) {
+    const create = { partitions: 3, dispatch: "reliable" } as const;
+    const { run } = await danube.subscribe({ topic, subscription: "billing", create });
+    void run(() => {});
+  }
+  return program && isConsumer ? feeding(danube, program, topic) : undefined;
 }

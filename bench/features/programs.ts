@@ -29,8 +29,13 @@ export interface Program {
   codec?: Codec;
   isTracedByHand?: true;
   /** If set, each send has this key and is awaited, with the default order. Otherwise, 64 are in flight. */
-  key?: string;
+  key?: string | undefined;
+  /** Whether another process consumes what the program sends. Such a program is not measured as a consumer. */
+  hasConsumer?: true;
+  waitForConsumers?: false;
 }
+
+export const natsRowName = "Zod, nats.js";
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
@@ -46,6 +51,7 @@ export function createPrograms({ json, avro, openTelemetry }: Library, kilobytes
   const payload = createOrder(kilobytes);
   const bytes = encoder.encode(JSON.stringify(payload));
   const readme = { payload: { id: "o-1".padEnd(1_000 * kilobytes - 20, "0"), total: 12 }, key: "customer-7" };
+  const consumed: Program = { payload: bytes, hasConsumer: true };
   const validator = new Validator(structuredClone(jsonOrder));
   const avroType = avsc.Type.forSchema(avroOrder);
   const avroCodec: Codec = {
@@ -59,11 +65,12 @@ export function createPrograms({ json, avro, openTelemetry }: Library, kilobytes
     Avro: { payload, schema: avro("bench-avro", { schema: avroOrder, encoding: "datum" }) },
     "Avro, by hand": { payload, codec: avroCodec },
     Zod: { payload, schema: json("bench-zod", { schema: zodOrder }) },
-    "Zod, stripping": { payload: { ...payload, token: "secret" }, schema: json("bench-zod", { schema: zodOrder }) },
     "Zod, by hand": { payload, codec: jsonCodec(zodOrder.parse) },
     interceptor: { payload: bytes, client: { interceptors: [(next) => (request) => next(request)] } },
     OpenTelemetry: { payload: bytes, client: { telemetry: openTelemetry(api) } },
     "OpenTelemetry, by hand": { payload: bytes, isTracedByHand: true },
+    waiting: consumed,
+    "waiting, turned off": { ...consumed, waitForConsumers: false },
     README: { ...readme, schema: json("bench-readme", { schema: readmeOrder }) },
     "README, by hand": { ...readme, codec: jsonCodec(readmeOrder.parse) },
   };

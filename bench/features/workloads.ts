@@ -26,23 +26,33 @@ function repeat(count: number, concurrency: number, action: () => Promise<unknow
 }
 
 export async function sending(danube: Danube, program: Program, topic: string = newTopic()): Promise<Workload> {
-  const { payload, schema, codec, key, isTracedByHand } = program;
+  const { payload, schema, codec, key, isTracedByHand, waitForConsumers } = program;
   const order = key ? undefined : "none";
-  const options = { topic, schema, order, partitions: 3, dispatch: "reliable" } as const;
+  const options = { topic, schema, order, waitForConsumers, partitions: 3, dispatch: "reliable" } as const;
   const producer = (await danube.createProducer(options)) as Producer<unknown>;
   const send = isTracedByHand ? traceSends(producer) : producer.send;
   const sendOne = () => send(codec ? codec.encode(payload) : payload, key ? { key } : undefined);
   return { run: (count) => repeat(count, key ? 1 : sendsInFlight, sendOne) };
 }
 
-export async function consuming(danube: Danube, { key: _, ...program }: Program): Promise<Workload> {
-  const { schema, codec, isTracedByHand } = program;
+/** Publishes for a consumer, whose backlog is intended. */
+export function feeding(danube: Danube, program: Program, topic: string): Promise<Workload> {
+  return sending(danube, { ...program, key: undefined, waitForConsumers: false }, topic);
+}
+
+/** Publishes each batch in this process, before it is consumed. */
+export async function consuming(danube: Danube, program: Program): Promise<Workload> {
   const topic = newTopic();
-  const { run: prepare } = await sending(danube, program, topic);
+  const { run: prepare } = await feeding(danube, program, topic);
+  return { ...(await receiving(danube, program, topic)), prepare };
+}
+
+export async function receiving(danube: Danube, program: Program, topic: string): Promise<Workload> {
+  const { schema, codec, isTracedByHand } = program;
   const subscription = await danube.subscribe<unknown>({ topic, subscription: "billing", schema });
   const read = (message: Message<unknown>) => (codec ? codec.decode(message.bytes) : message.payload);
   const handler = isTracedByHand ? traceHandler(topic, read) : read;
-  return { prepare, run: (limit) => handleAll(subscription, handler, limit) };
+  return { run: (limit) => handleAll(subscription, handler, limit) };
 }
 
 /** Handles and acknowledges `limit` messages, and throws if they do not arrive. */
@@ -88,23 +98,30 @@ export async function requestingByHand(danube: Danube, payload: Uint8Array): Pro
   return { run: (count) => repeat(count, requestsInFlight, request) };
 }
 
-/** Publishes to JetStream with the Zod schema, and acknowledges each message. */
-export async function natsWorkload(connection: NatsConnection, action: string, payload: object): Promise<Workload> {
+const natsCodec = jsonCodec(zodOrder.parse);
+
+/** Creates an in-memory stream with a consumer and a subject of the same name, and returns that name. */
+export async function createNatsStream(connection: NatsConnection): Promise<string> {
   const name = crypto.randomUUID();
-  const { encode, decode } = jsonCodec(zodOrder.parse);
-  const [client, manager] = [jetstream(connection), await jetstreamManager(connection)];
+  const manager = await jetstreamManager(connection);
   await manager.streams.add({ name, subjects: [name], storage: StorageType.Memory, max_msgs: 1_000 });
-  const publish = (count: number) => repeat(count, sendsInFlight, () => client.publish(name, encode(payload)));
-  if (action === "send") {
-    return { run: publish };
-  }
   await manager.consumers.add(name, { name, durable_name: name, ack_policy: AckPolicy.Explicit });
-  const consumer = await client.consumers.get(name, name);
+  return name;
+}
+
+/** Publishes to JetStream with the Zod schema. */
+export function natsSending(connection: NatsConnection, name: string, payload: object): Workload {
+  const client = jetstream(connection);
+  return { run: (count) => repeat(count, sendsInFlight, () => client.publish(name, natsCodec.encode(payload))) };
+}
+
+/** Validates and acknowledges each message of a stream. */
+export async function natsConsuming(connection: NatsConnection, name: string): Promise<Workload> {
+  const consumer = await jetstream(connection).consumers.get(name, name);
   return {
-    prepare: publish,
     async run(count) {
       for await (const message of await consumer.fetch({ max_messages: count })) {
-        decode(message.data);
+        natsCodec.decode(message.data);
         message.ack();
       }
       await connection.flush();

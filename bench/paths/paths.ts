@@ -7,7 +7,7 @@ import { loadLibrary } from "../features/programs.ts";
 import { formatRunInfo, getRunInfo, runRounds } from "../rounds.ts";
 import type { Measurement } from "../row.ts";
 import { withBroker } from "../servers.ts";
-import { formatInteger, median, medianRatios } from "../table.ts";
+import { formatInteger, meanCpuMicros, ratiosOf } from "../table.ts";
 import { type Path, paths, type Side } from "./workloads.ts";
 
 interface Settings {
@@ -31,7 +31,7 @@ interface Result {
 const factors = [1, 10];
 const warmUpRounds = 2;
 
-/** Measures how the CPU time of stripping, validation, CSV imports and replays grows with their input; see main.ts. */
+/** Measures how the CPU time of schemas, CSV imports and replays grows with their input; see main.ts. */
 export async function benchPaths(settings: Settings): Promise<void> {
   await withBroker(async ({ brokers, description }) => {
     const { seconds: _, ...runInfo } = { ...getRunInfo({ ...settings, seconds: 0 }), server: description };
@@ -69,9 +69,9 @@ async function measurePath(path: Path, sides: readonly Side[], rounds: number): 
   return {
     name,
     size: `${size} ${unit}`,
-    cpuMicros: own.map((row) => median(row.map(({ cpuMicros }) => cpuMicros))),
-    growth: medianRatios(own[1] ?? [], own[0] ?? []).cpuMicros,
-    ofOther: other.map((row, i) => medianRatios(own[i] ?? [], row).cpuMicros),
+    cpuMicros: own.map(meanCpuMicros),
+    growth: ratiosOf(own[1] ?? [], own[0] ?? []).cpuMicros,
+    ofOther: other.map((row, i) => ratiosOf(own[i] ?? [], row).cpuMicros),
   };
 }
 

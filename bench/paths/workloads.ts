@@ -52,6 +52,40 @@ function stripping(name: string, schema: object, input = { size: 1, unit: "kB", 
 const zodTree: z.ZodType = z.lazy(() => z.union([z.object({ leaf: z.number() }), z.object({ child: zodTree })]));
 const createTree = (levels: number): object => (levels === 1 ? { leaf: 1 } : { child: createTree(levels - 1) });
 
+/** Sends an order whose items pass through `change`, which makes the producer compare the output with the input. */
+function transforming(name: string, change: (item: z.ZodObject) => z.ZodType): Path {
+  const order = zodOrder as z.ZodObject<{ items: z.ZodArray<z.ZodObject> }>;
+  const schema: z.ZodType = order.extend({ items: z.array(change(order.shape.items.element)) });
+  return {
+    name: `output: ${name}`,
+    size: 1,
+    unit: "kB",
+    repeats: messagesPerRound,
+    create: ({ danube, library }, size) =>
+      sending(danube, { payload: createOrder(size), schema: library.json(newSubject(), { schema }) }),
+  };
+}
+
+const timeFields = [
+  { name: "day", type: { type: "int", logicalType: "date" } },
+  { name: "at", type: { type: "long", logicalType: "timestamp-micros" } },
+];
+const avroTimes = { type: "array", items: { type: "record", name: "Reading", fields: timeFields } };
+
+function avroTimesPath(name: string, start: typeof consuming): Path {
+  return {
+    name: `Avro times: ${name}`,
+    size: 20,
+    unit: "times",
+    repeats: messagesPerRound,
+    create: ({ danube, library }, size) =>
+      start(danube, {
+        payload: Array.from({ length: size / 2 }, () => ({ day: "2026-07-01", at: "2026-07-01T10:00:00.123456Z" })),
+        schema: library.avro(newSubject(), { schema: avroTimes, encoding: "datum" }),
+      }),
+  };
+}
+
 function validation(name: string, schema: object): Path {
   return {
     name: `validation: ${name}`,
@@ -128,7 +162,7 @@ function replaying(name: string, replay: Replay, isIn: (side: Side) => boolean):
     };
   }
   // Ten times the size stays below the 256 messages that brokers keep for a consumer.
-  return { name: `replay: ${name}`, size: 20, unit: "letters", repeats: 1, isIn, create };
+  return { name: `replay: ${name}`, size: 20, unit: "dead letters", repeats: 1, isIn, create };
 }
 
 export const paths: readonly Path[] = [
@@ -136,6 +170,12 @@ export const paths: readonly Path[] = [
   stripping("Valibot", valibotOrder),
   stripping("ArkType", arkOrder),
   stripping("Zod, recursive union", zodTree, { size: 9, unit: "levels", create: createTree }),
+  transforming("unchanged", (item) => item),
+  transforming("default", (item) => item.extend({ currency: z.string().default("EUR") })),
+  transforming("mask", (item) => item.extend({ sku: z.string().transform((sku) => `***${sku.slice(-3)}`) })),
+  transforming("rename", (item) => item.transform(({ name, ...rest }) => ({ ...rest, title: name }))),
+  avroTimesPath("send", sending),
+  avroTimesPath("consume", consuming),
   validation("JSON Schema", jsonOrder),
   validation("Zod", zodOrder),
   csvImport("unquoted", String),
