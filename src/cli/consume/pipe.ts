@@ -12,6 +12,8 @@ import { sleep } from "../../lib/timers.ts";
 export interface PipeWatcher extends Disposable {
   /** Aborts when the reader exits. */
   readonly readerExited: AbortSignal;
+  /** Call this before each write of `length` bytes. */
+  beforeWrite(length: number): void;
   /** Waits until the pipe is drained, the reader exits or `signal` aborts. Resolves with whether all data was read. */
   waitForDrain(signal: AbortSignal): Promise<boolean>;
 }
@@ -19,6 +21,8 @@ export interface PipeWatcher extends Disposable {
 const stdoutPath = "/proc/self/fd/1";
 const maxWaitMs = 20;
 const pollIntervalMs = 100;
+/** The capacity that every Linux pipe has. */
+const minPipeBytes = 4_096;
 
 /** Starts monitoring the output pipe. Returns `undefined` if standard output is not a pipe or cannot be inspected. */
 export function watchOutputPipe(): PipeWatcher | undefined {
@@ -27,6 +31,7 @@ export function watchOutputPipe(): PipeWatcher | undefined {
   if (!isNode || process.platform !== "linux" || !fstatSync(1).isFIFO() || !canReopen()) {
     return undefined;
   }
+  const { isEmpty, close } = createPipeProbe();
   const readerExited = new AbortController();
   const pipe = readlinkSync(stdoutPath);
   let readers = findReaders(pipe);
@@ -34,6 +39,8 @@ export function watchOutputPipe(): PipeWatcher | undefined {
   // detected only by the next write, so do not wait for the pipe to drain.
   const isWatched = readers.length > 0;
   const timer = setInterval(() => {
+    // Another writer of the pipe would take an idle probe for a reader.
+    close();
     readers = readers.filter((fdPath) => isReader(fdPath, pipe) ?? isRunning(fdPath));
     if (readers.length === 0) {
       readers = findReaders(pipe);
@@ -48,6 +55,12 @@ export function watchOutputPipe(): PipeWatcher | undefined {
   }
   return {
     readerExited: readerExited.signal,
+    beforeWrite(length) {
+      // The probe is a reader too. After the real one has exited, a write would succeed or block, instead of failing.
+      if (!isWatched || length > minPipeBytes) {
+        close();
+      }
+    },
     async waitForDrain(signal) {
       // Poll without sleeping at first, because most readers are faster than the shortest timer.
       for (let waitMs = 0.1; !(await isEmpty()); waitMs = Math.min(2 * waitMs, maxWaitMs)) {
@@ -64,7 +77,10 @@ export function watchOutputPipe(): PipeWatcher | undefined {
       }
       return true;
     },
-    [Symbol.dispose]: () => clearInterval(timer),
+    [Symbol.dispose]() {
+      clearInterval(timer);
+      close();
+    },
   };
 }
 
@@ -117,20 +133,25 @@ const reopenStdout = () => openSync(stdoutPath, constants.O_RDONLY | constants.O
 
 /**
  * Checks whether the pipe is empty without consuming data. With a zero-length read buffer, Node reports ENOBUFS as soon
- * as data is available.
+ * as data is available, and destroys the socket. Otherwise the socket is kept, because opening one costs more than
+ * consuming a message.
  */
-function isEmpty(): Promise<boolean> {
-  return new Promise((resolve) => {
+function createPipeProbe(): { isEmpty(): Promise<boolean>; close(): void } {
+  let socket: Socket | undefined;
+  function open(): Socket {
     const onread = { buffer: new Uint8Array(0), callback: () => false };
     // Not inline, because the Node types of older Deno versions lack `onread`.
     const options = { fd: reopenStdout(), writable: false, onread };
-    const socket = new Socket(options);
-    const finish = (result: boolean) => {
-      socket.destroy();
-      resolve(result);
-    };
-    socket.on("error", () => finish(false));
-    // Wait two event loop iterations, because the first callback may run before the pipe has been polled.
-    setImmediate(() => setImmediate(() => finish(true)));
-  });
+    return new Socket(options).on("error", () => {});
+  }
+  return {
+    async isEmpty() {
+      const probe = socket && !socket.destroyed ? socket.resume() : open();
+      socket = probe;
+      // Wait two event loop iterations, because the first callback may run before the pipe has been polled.
+      await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
+      return !probe.pause().destroyed;
+    },
+    close: () => void socket?.destroy(),
+  };
 }

@@ -71,6 +71,29 @@ describe("consume with a pipe as standard output", () => {
     },
   );
 
+  test("does not block on a message that exceeds the pipe, after the downstream command has exited", async () => {
+    const topic = await newTopic();
+    const consumeCommand = `danube consume ${topic} --subscription work --quiet`;
+    await shell(`${consumeCommand} --for 1ms`, environment());
+    const large = "x".repeat(200_000);
+    for (const payload of ["small", large]) {
+      await broker.publish(topic, payload);
+    }
+    expect(await shell(`set -o pipefail; ${consumeCommand} | head -n 1`, environment())).toMatchObject({ code: 0 });
+    expect((await shell(`${consumeCommand} --count 1 | wc -c`, environment())).stdout.trim()).toBe("200001");
+  });
+
+  test("exits although an idle consumer writes to the same pipe", async () => {
+    const topics = [await newTopic(), await newTopic()];
+    const consumeCommands = topics.map((topic) => `danube consume ${topic} --subscription work --quiet`);
+    const ended = shell(`{ ${consumeCommands.join(" & ")}; wait; } | head -n 2`, environment());
+    for (const topic of topics) {
+      await subscribed(topic);
+      await broker.publish(topic, "one");
+    }
+    expect(await ended).toMatchObject({ code: 0, stdout: "one\none\n" });
+  });
+
   test("deletes its temporary subscription when the downstream command exits", async () => {
     const topic = await newTopic();
     const sign = join(tmpdir(), `danube-read-${process.pid}`);
