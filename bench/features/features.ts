@@ -10,7 +10,7 @@ import { print, summarizeRows } from "../table.ts";
 import { createOrder } from "./orders.ts";
 import { createPrograms, type Library, loadLibrary, natsRowName, type Program } from "./programs.ts";
 import { type Action, measureRemoteRow, type RowSpec, startRemoteRow } from "./remote-row.ts";
-import { createNatsStream, feeding, natsSending, newTopic, type Workload } from "./workloads.ts";
+import { createNatsStream, natsSending, newTopic, sending, type Workload } from "./workloads.ts";
 
 interface Settings extends RunSettings {
   json: boolean;
@@ -121,5 +121,7 @@ async function startCounterpart(
     const { run } = await danube.subscribe({ topic, subscription: "billing", create });
     void run(() => {});
   }
-  return program && isConsumer ? feeding(danube, program, topic) : undefined;
+  // The backlog is intended.
+  const producer = { waitForConsumers: false };
+  return program && isConsumer ? sending(danube, { ...program, key: undefined, producer }, topic) : undefined;
 }

@@ -24,6 +24,7 @@ export interface Codec {
 export interface Program {
   payload: unknown;
   client?: Partial<main.ConnectOptions> & { telemetry?: main.Telemetry };
+  producer?: Pick<main.ProducerOptions, "waitForConsumers">;
   schema?: main.Schema<unknown>;
   /** Applied by the application, which sends and receives raw bytes. */
   codec?: Codec;
@@ -32,7 +33,6 @@ export interface Program {
   key?: string | undefined;
   /** Whether another process consumes what the program sends. Such a program is not measured as a consumer. */
   hasConsumer?: true;
-  waitForConsumers?: false;
 }
 
 export const natsRowName = "Zod, nats.js";
@@ -70,7 +70,7 @@ export function createPrograms({ json, avro, openTelemetry }: Library, kilobytes
     OpenTelemetry: { payload: bytes, client: { telemetry: openTelemetry(api) } },
     "OpenTelemetry, by hand": { payload: bytes, isTracedByHand: true },
     waiting: consumed,
-    "waiting, turned off": { ...consumed, waitForConsumers: false },
+    "waiting, turned off": { ...consumed, producer: { waitForConsumers: false } },
     README: { ...readme, schema: json("bench-readme", { schema: readmeOrder }) },
     "README, by hand": { ...readme, codec: jsonCodec(readmeOrder.parse) },
   };

@@ -26,24 +26,19 @@ function repeat(count: number, concurrency: number, action: () => Promise<unknow
 }
 
 export async function sending(danube: Danube, program: Program, topic: string = newTopic()): Promise<Workload> {
-  const { payload, schema, codec, key, isTracedByHand, waitForConsumers } = program;
+  const { payload, schema, codec, key, isTracedByHand } = program;
   const order = key ? undefined : "none";
-  const options = { topic, schema, order, waitForConsumers, partitions: 3, dispatch: "reliable" } as const;
+  const options = { topic, schema, order, partitions: 3, dispatch: "reliable", ...program.producer } as const;
   const producer = (await danube.createProducer(options)) as Producer<unknown>;
   const send = isTracedByHand ? traceSends(producer) : producer.send;
   const sendOne = () => send(codec ? codec.encode(payload) : payload, key ? { key } : undefined);
   return { run: (count) => repeat(count, key ? 1 : sendsInFlight, sendOne) };
 }
 
-/** Publishes for a consumer, whose backlog is intended. */
-export function feeding(danube: Danube, program: Program, topic: string): Promise<Workload> {
-  return sending(danube, { ...program, key: undefined, waitForConsumers: false }, topic);
-}
-
 /** Publishes each batch in this process, before it is consumed. */
 export async function consuming(danube: Danube, program: Program): Promise<Workload> {
   const topic = newTopic();
-  const { run: prepare } = await feeding(danube, program, topic);
+  const { run: prepare } = await sending(danube, program, topic);
   return { ...(await receiving(danube, program, topic)), prepare };
 }
 
