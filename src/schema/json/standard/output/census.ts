@@ -6,18 +6,18 @@ import { isContainer, type Path, valueAt } from "../values.ts";
  * it has merely moved.
  */
 export class Census {
-  /** Whether a comparison sees all of the output, unlike that of a closure or of a class, which may have private fields. */
-  isOutputVisible: boolean;
-  /** How much more often each scalar or key occurs in the input. */
-  readonly #surplus = new Map<unknown, number>();
+  readonly #count: () => Counts;
+  #counts: Counts | undefined;
 
   /** @param converted The paths of the input's objects that have become something else. */
   constructor(input: unknown, output: unknown, converted: readonly Path[]) {
-    // A `toJSON` method may hide the members too.
-    this.isOutputVisible = !converted.some((path) => isOpaqueInstance(valueAt(output, path)));
-    const count = (step: number) => (token: unknown) => this.#surplus.set(token, this.#of(token) + step);
-    forEachToken(input, count(1), count(1));
-    forEachToken(output, count(-1), count(-1), () => (this.isOutputVisible = false));
+    // Counting costs as much as a validation, and a constant default does not need it.
+    this.#count = () => countTokens(input, output, converted);
+  }
+
+  /** Whether a comparison sees all of the output, unlike that of a closure or of a class, which may have private fields. */
+  get isOutputVisible(): boolean {
+    return this.#counted().isOutputVisible;
   }
 
   /** Whether the output has each of these scalars of the input, as often as the input has. */
@@ -33,8 +33,29 @@ export class Census {
   }
 
   #of(token: unknown): number {
-    return this.#surplus.get(token) ?? 0;
+    return this.#counted().surplus.get(token) ?? 0;
   }
+
+  #counted(): Counts {
+    this.#counts ??= this.#count();
+    return this.#counts;
+  }
+}
+
+interface Counts {
+  /** How much more often each scalar or key occurs in the input. */
+  readonly surplus: ReadonlyMap<unknown, number>;
+  readonly isOutputVisible: boolean;
+}
+
+function countTokens(input: unknown, output: unknown, converted: readonly Path[]): Counts {
+  const surplus = new Map<unknown, number>();
+  // A `toJSON` method may hide the members too.
+  let isOutputVisible = !converted.some((path) => isOpaqueInstance(valueAt(output, path)));
+  const count = (step: number) => (token: unknown) => surplus.set(token, (surplus.get(token) ?? 0) + step);
+  forEachToken(input, count(1), count(1));
+  forEachToken(output, count(-1), count(-1), () => (isOutputVisible = false));
+  return { surplus, isOutputVisible };
 }
 
 export function scalarsOf(value: unknown): unknown[] {
@@ -51,7 +72,7 @@ function forEachToken(root: unknown, onScalar: Listener, onKey?: Listener, onIns
   const ancestors = new Set<unknown>();
 
   function visit(value: unknown): void {
-    if (Object(value) !== value) {
+    if (isScalar(value)) {
       onScalar(typeof value === "bigint" ? String(value) : value);
     } else if (typeof Object(value).toJSON === "function") {
       const json: unknown = Object(value).toJSON();
@@ -78,8 +99,12 @@ function forEachToken(root: unknown, onScalar: Listener, onKey?: Listener, onIns
   visit(root);
 }
 
+function isScalar(value: unknown): boolean {
+  return value === null || (typeof value !== "object" && typeof value !== "function");
+}
+
 function isOpaqueInstance(value: unknown): boolean {
-  return Object(value) === value && !isContainer(value) && !/^(Date|Map|Set|RegExp|URL|\w+Array)$/.test(classOf(value));
+  return !isScalar(value) && !isContainer(value) && !/^(Date|Map|Set|RegExp|URL|\w+Array)$/.test(classOf(value));
 }
 
 const maxFields = 32;

@@ -37,7 +37,8 @@ export function chooseMessage(validator: Validator, sent: SentValue): Delivered 
     census: new Census(source, original.value, changes.converted),
   };
   fillDefaults(publication);
-  if (!replaceValues(publication)) {
+  const mayHaveRemoved = changes.removed.length > 0 || changes.converted.length > 0;
+  if (!replaceValues(publication) && mayHaveRemoved) {
     let isRenaming: boolean | undefined;
     const checkRenaming = () => (isRenaming ??= mayRename(publication));
     removeMembers(publication, checkRenaming);

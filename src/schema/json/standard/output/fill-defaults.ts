@@ -1,6 +1,6 @@
 import { stringifyWithBigints } from "../../../../lib/json.ts";
 import { hasCurrentTime, isGenerated } from "../defaults.ts";
-import { isContainer, type Path, valueAt } from "../values.ts";
+import { isContainer, isJsonPrimitive, type Path, valueAt } from "../values.ts";
 import { type Edit, groupByName, keyOf } from "./edits.ts";
 import type { Publication } from "./publication.ts";
 
@@ -109,7 +109,7 @@ function fold(name: string): string {
 /** A transform may also add a function, or a value that is cyclic. */
 function isData({ value }: Edit): boolean {
   try {
-    return stringifyWithBigints(value) !== undefined;
+    return isJsonPrimitive(value) || stringifyWithBigints(value) !== undefined;
   } catch {
     return false;
   }
