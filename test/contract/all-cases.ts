@@ -1,3 +1,4 @@
+import { bufferReuseCases, interceptedBufferReuseCases } from "./buffer-reuse.ts";
 import { cases } from "./cases.ts";
 import { clusterCases } from "./cluster.ts";
 import { acknowledgementCases } from "./consumers/acknowledgements.ts";
@@ -25,6 +26,8 @@ export const allCases: readonly Case[] = [
   ...positionCases,
   ...taskCases,
   ...firstDeployCases,
+  ...bufferReuseCases,
+  ...interceptedBufferReuseCases,
 ];
 
 /**

@@ -1,5 +1,6 @@
 import { portableCases } from "../../contract/all-cases.ts";
 import { avroCases } from "../../contract/avro.ts";
+import { bufferReuseCases, interceptedBufferReuseCases } from "../../contract/buffer-reuse.ts";
 import { cases } from "../../contract/cases.ts";
 import { compatibilityCases } from "../../contract/compatibility.ts";
 import type { Case } from "../../contract/fixture.ts";
@@ -47,12 +48,14 @@ const small: readonly Limitation[] = [
   {
     reason: "the publish-only build has no subscribe()",
     fails: /(edge|web)\/full|got "UNSUPPORTED"/,
-    cases: portableCases.filter((testCase) => !cases.includes(testCase)).map(({ name }) => name),
+    cases: portableCases
+      .filter((testCase) => ![...cases, ...bufferReuseCases].includes(testCase))
+      .map(({ name }) => name),
   },
   {
     reason: "the publish-only build supports neither interceptors nor Danube 0.5 and earlier",
     fails: /(edge|web)\/full/,
-    cases: namesOf(protocolCases),
+    cases: namesOf(protocolCases, interceptedBufferReuseCases),
   },
 ];
 

@@ -64,3 +64,28 @@ test("keeps a small buffer until one turn needs more", () => {
   expect(writeTurns(1)).toEqual([8]);
   expect(writeTurns(64)).toEqual([8, 16, 32, 64, 128]);
 });
+
+test.each([
+  [true, 1],
+  [false, 8],
+])("if a turn overflows the buffer and the socket's isFlushed() is %s, uses %i of full size", (isFlushed, count) => {
+  const buffers = new Set<ArrayBufferLike>();
+  const received: Uint8Array[] = [];
+  const writer = createFrameWriter({
+    send(bytes) {
+      buffers.add(bytes.buffer);
+      received.push(isFlushed ? bytes.slice() : bytes);
+    },
+    isFlushed: () => isFlushed,
+    schedule() {},
+  });
+  // The last frame exceeds the full size.
+  const lengths = [...Array.from({ length: 63 }, () => 16_384), 200_000];
+  for (const [id, length] of lengths.entries()) {
+    writer.data(id, new Uint8Array(length).fill(id), 0, length, false);
+  }
+  writer.flush();
+  const { frames } = parse(join(...received));
+  expect(frames.map(({ id, payload }) => payload.filter((byte) => byte === id).length)).toEqual(lengths);
+  expect([...buffers].filter(({ byteLength }) => byteLength === 131_072).length).toBe(count);
+});
