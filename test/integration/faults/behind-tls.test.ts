@@ -24,3 +24,22 @@ test.each<[how: string, connectUrl: (port: number) => string]>([
   expect(broker.messages("/default/behind-tls").map(({ text }) => text)).toEqual(["x"]);
   expect(new Set(danube.status().connections.map((connection) => connection.url))).toEqual(new Set([url]));
 });
+
+test("concurrent large messages arrive unchanged over TLS", async () => {
+  let inner = 0;
+  const { port, close } = await terminateTls(() => inner, "server", ["h2"]);
+  onTestFinished(close);
+  const url = `https://127.0.0.1:${port}`;
+  const broker = await startBroker({ connectUrl: url });
+  onTestFinished(() => broker.close());
+  inner = Number(new URL(broker.urls[0] as string).port);
+  const danube = connect({ brokers: url, tls: { ca: pem("ca.pem") }, onEvent: () => {} });
+  onTestFinished(() => danube.close());
+  const topic = "/default/large";
+  const { send } = await danube.createProducer({ topic, dispatch: "reliable", order: "none" });
+  const texts = Array.from({ length: 128 }, (_, i) => `${1_000 + i} `.repeat(10_000));
+  // The second half takes over the buffers of the first.
+  await Promise.all(texts.slice(0, 64).map(async (text, i) => [await send(text), await send(texts[64 + i] as string)]));
+  const received = new Set(broker.messages(topic).map(({ text }) => text));
+  expect(texts.filter((text) => !received.has(text)).length).toBe(0);
+});
