@@ -12,18 +12,33 @@ import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { createContextKey, createContextValues, type Interceptor, type Transport } from "@connectrpc/connect";
 import { createAsyncIterable } from "@connectrpc/connect/protocol";
 import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
+import { copyBytes } from "../../lib/bytes.ts";
 import { now } from "../../lib/time.ts";
 import { expireAfter } from "../../lib/timeout.ts";
 import { errorText, syncResult } from "../../lib/user-callbacks.ts";
-import { maxTimeoutMs, prefixBytes, type StreamingTransport } from "../broker-transport.ts";
+import { type Metadata, maxTimeoutMs, prefixBytes, type StreamingTransport } from "../broker-transport.ts";
 import { CallFailure, isStatusFailure } from "../call-failure.ts";
 import { createAsyncStream } from "../grpc/async-stream.ts";
 import { frameMessage } from "../grpc/messages.ts";
+import { CallController } from "./call-controller.ts";
 import { methodOf } from "./methods.ts";
 
 /** A closable Connect transport whose calls reject with {@link CallFailure}. */
 export interface ConnectTransport extends Transport {
   close(): void;
+  /** Replaces `unary` in a transport that decodes the request only if an interceptor reads it. */
+  encodedUnary?(call: EncodedCall): Promise<{ message: unknown }>;
+}
+
+/** A unary call with an encoded request. */
+export interface EncodedCall {
+  readonly method: DescMethodUnary;
+  /** The message, including its prefix. The caller may reuse the buffer once the call has ended. */
+  readonly request: Uint8Array;
+  readonly header: Metadata;
+  readonly timeoutMs: number | undefined;
+  /** Cancels the call. The transport may also abort it, once the call has ended or timed out. */
+  readonly controller: CallController;
 }
 
 /**
@@ -56,9 +71,12 @@ export function fromConnectTransport(
   reportsSent = false,
 ): StreamingTransport {
   const timers = createResponseTimers();
+  const decodingUnary = ({ method, request, header, timeoutMs, controller }: EncodedCall) =>
+    transport.unary(method, controller.signal, timeoutMs, [...header], decodeCopy(method.input, request));
+  const unary = transport.encodedUnary ?? decodingUnary;
   return {
     unary({ rpc, request, header, timeoutMs }, listener) {
-      const controller = new AbortController();
+      const controller = new CallController();
       let isCanceled = false;
       const stopTimer = timers.start(timeoutMs, () => {
         cancel();
@@ -76,14 +94,7 @@ export function fromConnectTransport(
       }
       async function call(): Promise<Uint8Array> {
         const method = methodOf<DescMethodUnary>(rpc);
-        const message = restoreVersionField(decodeRequest(method.input, request));
-        const response = await transport.unary(
-          method,
-          controller.signal,
-          withTimeoutMargin(timeoutMs),
-          [...header],
-          message,
-        );
+        const response = await unary({ method, request, header, timeoutMs: withTimeoutMargin(timeoutMs), controller });
         return encodeResponse(method.output, response);
       }
       call().then(
@@ -95,7 +106,7 @@ export function fromConnectTransport(
     stream({ rpc, request, header, onSent }, listener) {
       return createAsyncStream(listener, async ({ signal, onOpen, onMessage }) => {
         const method = methodOf<DescMethodServerStreaming>(rpc);
-        const messages = [decodeRequest(method.input, request)];
+        const messages = [decodeCopy(method.input, request)];
         // An interceptor that repeats the call, for example with a new token, reads the request again.
         const input = { [Symbol.asyncIterator]: () => createAsyncIterable(messages)[Symbol.asyncIterator]() };
         const context = onSent && createContextValues().set(onSentKey, onSent);
@@ -126,8 +137,13 @@ function withTimeoutMargin(timeoutMs: number): number {
 }
 
 /** Decodes a copy of the request, so that interceptors cannot access the shared buffer, which holds other messages. */
-function decodeRequest<I extends DescMessage>(input: I, request: Uint8Array): MessageShape<I> {
-  return fromBinary(input, request.slice(prefixBytes));
+function decodeCopy<I extends DescMessage>(input: I, request: Uint8Array): MessageShape<I> {
+  return decodeRequest(input, copyBytes(request));
+}
+
+/** Decodes a request that includes its prefix. The message's byte fields are views into `request`. */
+export function decodeRequest<I extends DescMessage>(input: I, request: Uint8Array): MessageShape<I> {
+  return restoreVersionField(fromBinary(input, request.subarray(prefixBytes)));
 }
 
 /** Encodes a response message. Throws if a custom transport or an interceptor returned an invalid value. */

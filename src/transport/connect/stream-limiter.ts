@@ -54,8 +54,9 @@ export function withStreamLimit(create: CreateStreamingTransport): CreateStreami
       unary(call, listener) {
         let running: Cancelable | undefined;
         let releaseSlot = () => {};
+        let cancelTimeout: (() => void) | undefined;
         const begin = () => {
-          cancelTimeout();
+          cancelTimeout?.();
           releaseSlot = acquireSlot();
           running = transport.unary(call, {
             onResponse(response) {
@@ -68,15 +69,19 @@ export function withStreamLimit(create: CreateStreamingTransport): CreateStreami
             },
           });
         };
-        const cancelTimeout = expireAfter(() => {
-          waiting.delete(begin);
-          listener.onFailure(new CallFailure("refused", `${url} did not accept the call in time`));
-        }, call.timeoutMs);
-        waiting.add(begin);
-        beginNext();
+        if (waiting.size === 0 && activeStreams < maxStreams) {
+          begin();
+        } else {
+          cancelTimeout = expireAfter(() => {
+            waiting.delete(begin);
+            listener.onFailure(new CallFailure("refused", `${url} did not accept the call in time`));
+          }, call.timeoutMs);
+          waiting.add(begin);
+          beginNext();
+        }
         return {
           cancel() {
-            cancelTimeout();
+            cancelTimeout?.();
             waiting.delete(begin);
             running?.cancel();
             releaseSlot();

@@ -3,7 +3,7 @@ import { validateTrailer } from "@connectrpc/connect/protocol-grpc";
 import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
 import { grpcContentTypePattern } from "../grpc/content-type.ts";
-import { createMessageSplitter } from "../grpc/messages.ts";
+import { createMessageSplitter, type MessageSplitter } from "../grpc/messages.ts";
 import { detectUnknownEncoding, isUntypedError } from "../grpc/status.ts";
 
 /** Buffers an HTTP/2 response, which Connect reads at its own pace. */
@@ -35,12 +35,7 @@ export function createIncomingResponse(url: string, cancel: () => void): Incomin
         } else if (failure) {
           throw failure.reason;
         } else if (ended) {
-          if (!messages.isAtBoundary()) {
-            // An error status from the broker takes precedence over the truncation error. Connect would report a
-            // truncated message as INVALID_ARGUMENT, which wrongly blames the caller.
-            validateTrailer(trailer, header);
-            throw toConnectError(new CallFailure("garbled", `the response from ${url} has a truncated message`));
-          }
+          checkComplete(url, messages, header, trailer);
           return;
         } else {
           await new Promise<void>((resolve) => {
@@ -58,14 +53,7 @@ export function createIncomingResponse(url: string, cancel: () => void): Incomin
   return {
     trailer,
     begin(status, header, onConsumed) {
-      // Remove a known `grpc-encoding`, because Connect is stricter about this header than gRPC requires. Connect still
-      // rejects compressed messages.
-      if (!detectUnknownEncoding(url, header.get("grpc-encoding"))) {
-        header.delete("grpc-encoding");
-      }
-      if (grpcContentTypePattern.test(header.get("content-type") ?? "") || isUntypedError((name) => header.get(name))) {
-        header.set("content-type", "application/grpc");
-      }
+      normalizeHeader(url, header);
       return { status, header, body: readBody(header, onConsumed), trailer };
     },
     push(bytes) {
@@ -82,4 +70,26 @@ export function createIncomingResponse(url: string, cancel: () => void): Incomin
       wake();
     },
   };
+}
+
+/** Rewrites the response headers that gRPC allows, but that Connect would reject. */
+export function normalizeHeader(url: string, header: Headers): void {
+  // Remove a known `grpc-encoding`, because Connect is stricter about this header than gRPC requires. Connect still
+  // rejects compressed messages.
+  if (!detectUnknownEncoding(url, header.get("grpc-encoding"))) {
+    header.delete("grpc-encoding");
+  }
+  if (grpcContentTypePattern.test(header.get("content-type") ?? "") || isUntypedError((name) => header.get(name))) {
+    header.set("content-type", "application/grpc");
+  }
+}
+
+/** Throws if a response has ended within a message. */
+export function checkComplete(url: string, messages: MessageSplitter, header: Headers, trailer: Headers): void {
+  if (!messages.isAtBoundary()) {
+    // An error status from the broker takes precedence over the truncation error. Connect would report a truncated
+    // message as INVALID_ARGUMENT, which wrongly blames the caller.
+    validateTrailer(trailer, header);
+    throw toConnectError(new CallFailure("garbled", `the response from ${url} has a truncated message`));
+  }
 }

@@ -18,19 +18,22 @@ export function startRequest(session: SocketSession, options: SocketRequestOptio
   return new SocketRequest(session, options).begin();
 }
 
-export class SocketRequest extends SocketCall {
-  readonly #listener: SocketRequestOptions;
-
-  constructor(session: SocketSession, options: SocketRequestOptions) {
-    super(session, options.head, options.body);
-    this.#listener = options;
-  }
-
+/** A call that can write its body after it has begun. */
+export abstract class WritableCall extends SocketCall {
   /** Writes a chunk of a streamed body. */
   write(bytes: Uint8Array | undefined, end: boolean): void {
     if (this.stream) {
       this.peer?.connection.write(this.stream, bytes, end);
     }
+  }
+}
+
+export class SocketRequest extends WritableCall {
+  readonly #listener: SocketRequestOptions;
+
+  constructor(session: SocketSession, options: SocketRequestOptions) {
+    super(session, options.head, options.body);
+    this.#listener = options;
   }
 
   onDrain(): void {

@@ -4,11 +4,14 @@ import { Discovery } from "../../../gen/danube/danube_api_pb.ts";
 import { untilAborted } from "../../../src/lib/abort.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { createInterceptedUnary } from "../../../src/transport/socket/intercepted-unary.ts";
+import { createSessionFactory } from "../../../src/transport/socket/transport.ts";
+import { fakePeer } from "./socket/fake-peer.ts";
 
 const unreachable = () => Promise.reject(new Error("no call is expected"));
 
 function call(interceptor: Interceptor, signal?: AbortSignal, timeoutMs?: number) {
-  const unary = createInterceptedUnary("http://broker.test", unreachable, [interceptor]);
+  const session = createSessionFactory(fakePeer().dial)("http://broker.test", {});
+  const { unary } = createInterceptedUnary("http://broker.test", session, [interceptor]);
   return unary(Discovery.method.topicLookup, signal, timeoutMs, undefined, {});
 }
 
