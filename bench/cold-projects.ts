@@ -1,9 +1,9 @@
 // The projects in which cold.ts starts its programs. Each is installed as its manual describes, because finding and
 // reading the modules is a large part of a start.
-import { cpSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pack } from "../scripts/pack.ts";
-import { runOrThrow } from "../scripts/run.ts";
+import { type RunResult, run, runOrThrow } from "../scripts/run.ts";
 
 const { name, devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 const natsPackages = ["@nats-io/transport-node", "@nats-io/jetstream"];
@@ -34,6 +34,16 @@ export function linkDenoPackage(parent: string, root: string): Promise<string> {
 
 export function linkSources(parent: string, root: string): Promise<string> {
   return link(parent, root, ["deno.json", "src", "gen", "data"]);
+}
+
+let denoInfo: Promise<RunResult> | undefined;
+
+/** Returns the environment of a new container, which has the installed packages but has never compiled them. */
+export async function createEmptyCaches(parent: string): Promise<Record<string, string>> {
+  denoInfo ??= run("deno", ["info", "--json"]);
+  const folder = mkdtempSync(join(parent, "cache-"));
+  symlinkSync(JSON.parse((await denoInfo).output).npmCache, join(folder, "npm"), "junction");
+  return { DENO_DIR: folder, BUN_RUNTIME_TRANSPILER_CACHE_PATH: folder };
 }
 
 function link(parent: string, source: string, files: readonly string[]): Promise<string> {

@@ -7,6 +7,7 @@ import { commandOf, type Runtime, runtimes } from "../scripts/runtimes.ts";
 import type { TransportName } from "../src/entries/main.ts";
 import { entryOf } from "./checkout.ts";
 import {
+  createEmptyCaches,
   installNats,
   installNatsWithDeno,
   installTarball,
@@ -46,6 +47,8 @@ interface ColdRow {
   args(): string[];
   /** The name of the row to compare with. */
   readonly baseline?: string | undefined;
+  /** Whether every run starts without compiled code, as in a new container. */
+  readonly hasEmptyCache?: boolean;
 }
 
 /** The installations that one runtime is measured with. */
@@ -76,8 +79,8 @@ export async function benchColdStart(options: ColdOptions): Promise<void> {
           firstMessageRows(runtime, projects[runtime], url, natsServers, options),
         );
         const selected = rows.filter(({ name }) => rowFilter.test(name));
-        const firstMessage = await measure(selected, rounds);
-        const imports = await measure(await importRows(folder), rounds);
+        const firstMessage = await measure(selected, rounds, folder);
+        const imports = await measure(await importRows(folder), rounds, folder);
         if (json) {
           console.log(JSON.stringify({ server: description, rounds, firstMessage, imports }));
           return;
@@ -143,7 +146,16 @@ function firstMessageRows(
       rows.push(createRow(`${transport}, ${label}`, project, publish, baseline));
     }
   }
-  return rows;
+  // Shows the first start in a new container, which the uncounted round hides from the other rows.
+  const withEmptyCache = rows
+    .filter(({ name, project }) => project !== alternatives["from the sources"] && !name.endsWith("new topic"))
+    .map((row) => ({
+      ...row,
+      name: `${row.name}, empty cache`,
+      baseline: row.baseline && `${row.baseline}, empty cache`,
+      hasEmptyCache: true,
+    }));
+  return [...rows, ...withEmptyCache];
 }
 
 async function importRows(folder: string): Promise<ColdRow[]> {
@@ -158,21 +170,21 @@ async function importRows(folder: string): Promise<ColdRow[]> {
   ];
 }
 
-async function measure(rows: readonly ColdRow[], rounds: number): Promise<Result[]> {
+async function measure(rows: readonly ColdRow[], rounds: number, folder: string): Promise<Result[]> {
   const results = rows.map((row) => ({ row, samples: [] as Sample[] }));
   for (let round = 0; round <= rounds; round++) {
     for (const { row, samples } of results) {
-      samples.push(await runOnce(row));
+      samples.push(await runOnce(row, row.hasEmptyCache ? await createEmptyCaches(folder) : {}));
     }
   }
   // The first round only warms the file and compile caches.
   return results.map(({ row: { name, baseline }, samples }) => ({ name, baseline, samples: samples.slice(1) }));
 }
 
-function runOnce({ runtime, project, args }: ColdRow): Promise<Sample> {
+function runOnce({ runtime, project, args }: ColdRow, caches: Record<string, string>): Promise<Sample> {
   const [command, ...flags] = commandOf(runtime);
   // Unlike Deno and Bun, Node has no compile cache by default.
-  const env = { ...environment(), NODE_COMPILE_CACHE: undefined };
+  const env = { ...environment(), NODE_COMPILE_CACHE: undefined, ...caches };
   return new Promise((resolve, reject) => {
     const startedAt = performance.now();
     const child = spawn(command, [...flags, ...args()], { cwd: project, env, stdio: ["ignore", "pipe", "inherit"] });
@@ -194,7 +206,7 @@ function runOnce({ runtime, project, args }: ColdRow): Promise<Sample> {
 /** Prints a table. The ratio is the median of the per-round ratios of the first column. */
 function print(title: string, results: readonly Result[], columns: readonly [keyof Sample, ...(keyof Sample)[]]): void {
   const printLine = (name: string, cells: readonly string[], ratio: string) =>
-    console.log(`${name.padEnd(36)}${cells.map((cell) => cell.padStart(8)).join("")}   ${ratio}`.trimEnd());
+    console.log(`${name.padEnd(44)}${cells.map((cell) => cell.padStart(8)).join("")}   ${ratio}`.trimEnd());
   const [first] = columns;
   printLine(title, columns, "ratio");
   for (const { name, baseline, samples } of results) {

@@ -85,7 +85,8 @@
 // starts later. Each program runs in a temporary project, installed as docs/install.md describes, so cold needs the npm
 // registry. Node and Bun use the tarball, and Deno links dist/deno, which is the package for JSR. Two more rows show Deno
 // with the linked sources and with the tarball. nats.js comes from npm on all runtimes. An uncounted first run warms the
-// files, and the caches that a runtime has by default.
+// files, and the caches that a runtime has by default. The "empty cache" rows start without those caches every time,
+// as in a new container. Node has none by default, so its two kinds of row differ only by noise.
 //
 // Rows alternate in rounds, after an uncounted warm-up round, and a rate is the median of its rounds. A CPU time per
 // message is their mean. On shared machines, numbers from different runs are not comparable, so compare the rows within one run.
