@@ -64,21 +64,30 @@ const unwrapWorkersImport = {
 };
 
 /**
- * A single non-ASCII character, even in a comment, makes V8 decode the whole file slowly and store it as UTF-16. An escape
- * would change the value of a `String.raw` template, so a chunk that has one is left alone.
+ * Tells Bun not to transpile a file, which it would do at every start of a new container. Bun then reads the file as
+ * Latin-1, so the comment must never reach the top of an application's bundle. Rollup keeps a module's leading comments
+ * if they end with a line feed. With a carriage return, it removes this one together with the empty export.
  */
-const escapeStartupChunks = {
-  name: "escape-startup-chunks",
-  renderChunk: (code, { name }) =>
-    name in startupChunks && !code.includes("String.raw")
-      ? code.replace(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`)
-      : null,
+const bunPragma = "// @bun\rexport {};\n";
+
+/**
+ * Makes the chunks quick to read. A single non-ASCII character, even in a comment, makes V8 decode the whole file slowly
+ * and store it as UTF-16. An escape would change the value of a `String.raw` template, so a chunk that has one is left
+ * alone.
+ */
+const escapeChunks = {
+  name: "escape-chunks",
+  renderChunk: (code, { isEntry }) =>
+    isEntry || code.includes("String.raw")
+      ? null
+      : bunPragma +
+        code.replace(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`),
 };
 
 export default {
   input: Object.fromEntries([...entries.map(nameOf), versionCheck].map((name) => [name, `dist/modules/${name}.js`])),
   external: (id, importer, isResolved) => importer !== undefined && !isResolved && !id.startsWith("."),
-  plugins: [unwrapWorkersImport, escapeStartupChunks],
+  plugins: [unwrapWorkersImport, escapeChunks],
   treeshake: { moduleSideEffects: (id) => nameOf(id) === versionCheck },
   // tsc's helpers reference the top-level `this`.
   context: "globalThis",
