@@ -1,8 +1,9 @@
 // Guards what a short script loads until its first acknowledgement. docs/contributing/profiles.md shows what that costs.
 
 import { isAscii } from "node:buffer";
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
+import { rollup } from "rollup";
 import { expect, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { runOn } from "../../scripts/runtimes.ts";
@@ -26,14 +27,27 @@ const program = `
   console.log(loaded.join("\\n"));
   await danube.close();`;
 
-test("the first send loads six files and three built-in modules, but no package or fetch class", async () => {
+test("the first send loads six files and node:net, but no package or fetch class", async () => {
   await using broker = await startBrokerProcess();
   const { output } = await runOn("node", ["--input-type=module", "--eval", program, ...broker.urls]);
 
-  const expected = [...files.map((file) => pathToFileURL(file).href), "node:buffer", "node:crypto", "node:net"];
+  const expected = [...files.map((file) => pathToFileURL(file).href), "node:net"];
   expect(output.trim().split("\n").toSorted()).toEqual(expected.toSorted());
 });
 
-test.for(chunks)("%s is ASCII, which V8 reads faster", (file) => {
-  expect(isAscii(readFileSync(file))).toBe(true);
+test.for(chunks)("%s tells Bun not to transpile it", (file) => {
+  expect(readFileSync(file, "utf8")).toMatch(/^\/\/ @bun\s/);
+});
+
+test("every file that Bun reads as Latin-1 is ASCII", () => {
+  const untranspiled = globSync("dist/src/**/*.js").filter((file) => readFileSync(file, "utf8").includes("// @bun"));
+  expect(untranspiled.filter((file) => !isAscii(readFileSync(file)))).toEqual([]);
+});
+
+// At the top of a bundle, it would make Bun garble the application's own strings.
+test("Rollup leaves Bun's pragma out of a bundle", async () => {
+  await using bundle = await rollup({ input: "dist/src/entries/web.js", external: /^(@|cloudflare:)/ });
+  const { output } = await bundle.generate({ inlineDynamicImports: true });
+  expect(output[0].code).toContain("function connect(");
+  expect(output[0].code).not.toContain("// @bun");
 });

@@ -1,17 +1,11 @@
 import type { OnReadOpts, Socket } from "node:net";
-import { createBufferPool } from "../../lib/buffer-pool.ts";
 import type { CallFailure } from "../call-failure.ts";
 import type { Dial } from "./byte-stream.ts";
 import { classifyConnectionError, dialFailure } from "./failure.ts";
 import { http1Failure } from "./http1-response.ts";
 import { deferFullReads } from "./legacy-bun.ts";
 import { openSocket } from "./node-socket.ts";
-
-const readBufferBytes = 65_536;
-/** Maximum size of a chunk that is copied into a shared slab, in bytes. */
-const maxPooledBytes = 1_024;
-/** Pool for small chunks. Buffers are never returned to the pool, because readers may retain them. */
-const pool = createBufferPool(8_192, 0);
+import { copyChunk, readBufferBytes } from "./read-buffer.ts";
 
 /** Opens a connection with node:net and node:tls. Used in Node, Deno and Bun. */
 export const dialNode: Dial = (url, options = {}, rawListener) => {
@@ -36,10 +30,7 @@ export const dialNode: Dial = (url, options = {}, rawListener) => {
       if (!hasReceived && isUnexpectedHttp1(buffer.subarray(0, length))) {
         return true;
       }
-      // Buffer.prototype.slice does not copy.
-      listener.onBytes(
-        length > maxPooledBytes ? Uint8Array.prototype.slice.call(buffer, 0, length) : copyToPool(buffer, length),
-      );
+      listener.onBytes(copyChunk(buffer, length));
       return true;
     },
   };
@@ -140,13 +131,3 @@ export const dialNode: Dial = (url, options = {}, rawListener) => {
     },
   };
 };
-
-/**
- * Copies a chunk into the pool. Allocating a separate buffer would cost more than all other processing of a SendMessage
- * response.
- */
-function copyToPool(buffer: Uint8Array, length: number): Uint8Array {
-  const copy = pool.allocate(length).bytes;
-  copy.set(buffer.subarray(0, length));
-  return copy;
-}

@@ -131,12 +131,17 @@ describe("Redirect responses", () => {
     await unspecified.failure();
     expect(unspecified.warnings()).toEqual(["BROKER_ADDRESS"]);
 
-    const unknown = lookupAmong({
-      [a]: respondWith(redirectTo("http://container-7:1")),
-      "http://container-7:1": fails(new CallFailure("unreachable", "getaddrinfo ENOTFOUND container-7")),
-    });
-    await unknown.failure();
-    expect(unknown.warnings()).toEqual(["BROKER_ADDRESS"]);
+    for (const message of [
+      "getaddrinfo ENOTFOUND container-7",
+      "failed to lookup address information: Temporary failure in name resolution",
+    ]) {
+      const unknown = lookupAmong({
+        [a]: respondWith(redirectTo("http://container-7:1")),
+        "http://container-7:1": fails(new CallFailure("unreachable", message)),
+      });
+      await unknown.failure();
+      expect(unknown.warnings()).toEqual(["BROKER_ADDRESS"]);
+    }
 
     const dead = lookupAmong({ [a]: respondWith(redirectTo(c)) });
     await dead.failure();
