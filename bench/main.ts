@@ -24,9 +24,10 @@
 //                                 topics on 10 brokers; exits with 1 if the ratio exceeds 1.2
 //   npm run bench -- telemetry    CPU overhead of OpenTelemetry per message, by sampling ratio
 //   npm run bench -- features     CPU time per message of schemas, an interceptor, telemetry, requests and the README's
-//                                 example, at 1 and 50 kB, compared with raw bytes, hand-written code and nats.js; each
-//                                 row has its own process; "consume" drains a backlog, whereas "live" is fed while it
-//                                 reads; --rows matches names like "send, 1 kB: Zod"
+//                                 example, at 1 and 50 kB, compared with raw bytes, hand-written code, nats.js, the
+//                                 Rust client and `deduplicate: false`; each row has its own process; "consume" drains
+//                                 a backlog, whereas "live" is fed while it reads; --rows matches names like
+//                                 "send, 1 kB: Zod"
 //   npm run bench -- paths        CPU time of stripping, transforms, validation, Avro times, a CSV import and a replay of
 //                                 dead letters, at the usual size and at ten times that; a growth above 10 is faster than
 //                                 the input's; the CLI runs in the benchmark's process, so its start is not included

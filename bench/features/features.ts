@@ -1,6 +1,7 @@
 import process from "node:process";
 import { connect as connectNats, type NatsConnection } from "@nats-io/transport-node";
 import type { Danube } from "../../src/entries/main.ts";
+import { cargoBuild } from "../cargo.ts";
 import { otherCheckoutName } from "../checkout.ts";
 import { withNats } from "../nats.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "../rounds.ts";
@@ -8,8 +9,8 @@ import type { Row } from "../row.ts";
 import { withBroker } from "../servers.ts";
 import { print, summarizeRows } from "../table.ts";
 import { createOrder } from "./orders.ts";
-import { createPrograms, type Library, loadLibrary, natsRowName, type Program } from "./programs.ts";
-import { type Action, measureRemoteRow, type RowSpec, startRemoteRow } from "./remote-row.ts";
+import { createPrograms, type Library, loadLibrary, natsRowName, type Program, rustRowName } from "./programs.ts";
+import { type Action, measureRemoteRow, type RowSpec, startRemoteRow, startRustRow } from "./remote-row.ts";
 import { createNatsStream, natsSending, newTopic, sending, type Workload } from "./workloads.ts";
 
 interface Settings extends RunSettings {
@@ -22,6 +23,8 @@ interface Settings extends RunSettings {
 interface Context extends Pick<RowSpec, "client" | "natsServers"> {
   library: Library;
   nats: NatsConnection | undefined;
+  /** The path of the Rust consumer. */
+  rust: string | undefined;
 }
 
 /** A batch stays below the 256 messages that brokers keep for each of the three partitions. */
@@ -29,19 +32,22 @@ const sizes = [
   { kilobytes: 1, batchSize: 600, warmUpBatches: 40 },
   { kilobytes: 50, batchSize: 150, warmUpBatches: 8 },
 ];
+/** A row is compared with the rows that add one of these to its name. */
+const baselineSuffixes = ["by hand", "nats.js", "Rust client", "turned off", "without IDs"];
 const actions: readonly Action[] = ["send", "consume", "live", "request"];
 const tables = sizes.flatMap((size) => actions.map((action) => ({ ...size, action })));
 type Table = (typeof tables)[number];
 
 /** Measures the CPU time of schemas, interceptors, telemetry and requests; see main.ts. */
 export async function benchFeatures(settings: Settings): Promise<void> {
+  const rust = await buildRustRow(settings);
   await withBroker(({ brokers, description }) =>
     withNats(async (_, natsServers) => {
       const runInfo = { ...getRunInfo(settings), server: description };
       console.log(settings.json ? JSON.stringify(runInfo) : formatRunInfo(runInfo));
       const nats = natsServers ? await connectNats({ servers: natsServers }) : undefined;
       const client = { brokers, metrics: process.env["DANUBE_TEST_METRICS_URL"]?.split(",") };
-      const context = { library: await loadLibrary(process.cwd()), client, nats, natsServers };
+      const context = { library: await loadLibrary(process.cwd()), client, nats, natsServers, rust };
       for (const table of tables) {
         await runTable(table, settings, context);
       }
@@ -50,23 +56,41 @@ export async function benchFeatures(settings: Settings): Promise<void> {
   );
 }
 
-function rowNamesOf({ action, kilobytes }: Table, { library, nats }: Context): string[] {
+const titleOf = ({ action, kilobytes }: Table): string => `${action}, ${kilobytes} kB`;
+const isConsumer = ({ action }: Table): boolean => action === "consume" || action === "live";
+
+async function buildRustRow({ rows }: Settings): Promise<string | undefined> {
+  if (!tables.some((table) => isConsumer(table) && rows.test(`${titleOf(table)}: ${rustRowName}`))) {
+    return undefined;
+  }
+  const build = await cargoBuild("rust-consumer", ["rust-client"]);
+  if ("missing" in build) {
+    console.error(`Rust client: not run: ${build.missing}`);
+    return undefined;
+  }
+  return build.path;
+}
+
+function rowNamesOf(table: Table, { library, nats, rust }: Context): string[] {
+  const { action, kilobytes } = table;
   const programs = Object.entries(createPrograms(library, kilobytes));
   const names = programs.filter(([, { hasConsumer }]) => action === "send" || !hasConsumer).map(([name]) => name);
-  return action === "request" ? ["request", "request, by hand"] : [...names, ...(nats ? [natsRowName] : [])];
+  const peers = [...(nats ? [natsRowName] : []), ...(rust && isConsumer(table) ? [rustRowName] : [])];
+  return action === "request" ? ["request", "request, by hand"] : [...names, ...peers];
 }
 
 async function runTable(table: Table, settings: Settings, context: Context): Promise<void> {
   const { action, kilobytes, batchSize, warmUpBatches } = table;
-  const { client, natsServers } = context;
-  const title = `${action}, ${kilobytes} kB`;
+  const { client, natsServers, rust } = context;
+  const title = titleOf(table);
   await using danube = context.library.connect({ ...client, onEvent() {} });
   using processes = new DisposableStack();
 
   async function createRow(name: string, root: string): Promise<Row> {
     const topic = name === natsRowName ? await createNatsStream(context.nats as NatsConnection) : newTopic();
     const publisher = await startCounterpart(table, name, topic, danube, context);
-    const row = processes.use(await startRemoteRow({ root, action, name, kilobytes, topic, client, natsServers }));
+    const spec = { root, action, name, kilobytes, topic, client, natsServers };
+    const row = processes.use(await (name === rustRowName ? startRustRow(rust as string, spec) : startRemoteRow(spec)));
     async function runBatch(): Promise<number> {
       const published = publisher?.run(batchSize);
       await (action === "live" ? undefined : published);
@@ -76,7 +100,7 @@ async function runTable(table: Table, settings: Settings, context: Context): Pro
     for (let i = 0; i < warmUpBatches; i++) {
       await runBatch();
     }
-    const baselines = ["bytes", ...["by hand", "nats.js", "turned off"].map((suffix) => `${name}, ${suffix}`)];
+    const baselines = ["bytes", ...baselineSuffixes.map((suffix) => `${name}, ${suffix}`)];
     return {
       server: "broker",
       name,
@@ -89,7 +113,7 @@ async function runTable(table: Table, settings: Settings, context: Context): Pro
   const rows: Row[] = [];
   for (const name of rowNamesOf(table, context).filter((name) => settings.rows.test(`${title}: ${name}`))) {
     rows.push(await createRow(name, process.cwd()));
-    if (settings.against && name !== natsRowName) {
+    if (settings.against && name !== natsRowName && name !== rustRowName) {
       rows.push({ ...(await createRow(name, settings.against)), name: otherCheckoutName(name), baselines: [] });
     }
   }
@@ -105,23 +129,23 @@ async function runTable(table: Table, settings: Settings, context: Context): Pro
 
 /** Starts the other end of a row's topic. Returns the publisher of a row that consumes. */
 async function startCounterpart(
-  { action, kilobytes }: Table,
+  table: Table,
   name: string,
   topic: string,
   danube: Danube,
   { library, nats }: Context,
 ): Promise<Workload | undefined> {
-  const isConsumer = action === "consume" || action === "live";
+  const { kilobytes } = table;
   if (name === natsRowName) {
-    return isConsumer ? natsSending(nats as NatsConnection, topic, createOrder(kilobytes)) : undefined;
+    return isConsumer(table) ? natsSending(nats as NatsConnection, topic, createOrder(kilobytes)) : undefined;
   }
-  const program: Program | undefined = createPrograms(library, kilobytes)[name];
+  const program: Program | undefined = createPrograms(library, kilobytes)[name === rustRowName ? "bytes" : name];
   if (program?.hasConsumer) {
     const create = { partitions: 3, dispatch: "reliable" } as const;
     const { run } = await danube.subscribe({ topic, subscription: "billing", create });
     void run(() => {});
   }
   // The backlog is intended.
-  const producer = { waitForConsumers: false };
-  return program && isConsumer ? sending(danube, { ...program, key: undefined, producer }, topic) : undefined;
+  const producer = { ...program?.producer, waitForConsumers: false };
+  return program && isConsumer(table) ? sending(danube, { ...program, key: undefined, producer }, topic) : undefined;
 }

@@ -24,7 +24,7 @@ export interface Codec {
 export interface Program {
   payload: unknown;
   client?: Partial<main.ConnectOptions> & { telemetry?: main.Telemetry };
-  producer?: Pick<main.ProducerOptions, "waitForConsumers">;
+  producer?: Pick<main.ProducerOptions, "waitForConsumers" | "deduplicate">;
   schema?: main.Schema<unknown>;
   /** Applied by the application, which sends and receives raw bytes. */
   codec?: Codec;
@@ -36,6 +36,7 @@ export interface Program {
 }
 
 export const natsRowName = "Zod, nats.js";
+export const rustRowName = "bytes, Rust client";
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
@@ -60,6 +61,7 @@ export function createPrograms({ json, avro, openTelemetry }: Library, kilobytes
   };
   return {
     bytes: { payload: bytes },
+    "bytes, without IDs": { payload: bytes, producer: { deduplicate: false } },
     "JSON Schema": { payload, schema: json("bench-json", { schema: jsonOrder, validate: true }) },
     "JSON Schema, by hand": { payload, codec: jsonCodec((value) => validator.validate(value).valid && value) },
     Avro: { payload, schema: avro("bench-avro", { schema: avroOrder, encoding: "datum" }) },

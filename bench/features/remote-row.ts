@@ -27,16 +27,24 @@ export interface RemoteRow extends Disposable {
 }
 
 /** Starts a row on the runtime of this process. */
-export async function startRemoteRow(spec: RowSpec): Promise<RemoteRow> {
+export function startRemoteRow(spec: RowSpec): Promise<RemoteRow> {
   const [command, ...flags] = commandOf(runtimes.findLast((name) => name in process.versions) ?? "node");
-  const args = [...flags, "bench/features/row-process.ts", JSON.stringify(spec)];
+  return start(spec.name, command, [...flags, "bench/features/row-process.ts", JSON.stringify(spec)]);
+}
+
+/** Starts a row that consumes raw bytes with the Rust client. `path` is the rust-consumer executable. */
+export function startRustRow(path: string, { name, client, topic }: RowSpec): Promise<RemoteRow> {
+  return start(name, path, ["row", String([client.brokers].flat()[0]), topic]);
+}
+
+async function start(name: string, command: string, args: readonly string[]): Promise<RemoteRow> {
   const child = spawn(command, args, { stdio: ["pipe", "pipe", "inherit"] });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   async function run(count: number): Promise<number> {
     child.stdin.write(`${count}\n`);
     const { done, value } = await lines.next();
     if (done) {
-      throw new Error(`the process of the row "${spec.name}" has exited`);
+      throw new Error(`the process of the row "${name}" has exited`);
     }
     return Number(value);
   }

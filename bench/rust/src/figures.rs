@@ -47,7 +47,7 @@ pub fn noise(bytes: usize) -> Vec<u8> {
 }
 
 /// User and system CPU time of this process so far.
-fn cpu_micros() -> f64 {
+pub fn cpu_micros() -> f64 {
     // SAFETY: an all-zero rusage is valid, and getrusage only writes to the struct that it receives.
     let usage = unsafe {
         let mut usage: libc::rusage = std::mem::zeroed();

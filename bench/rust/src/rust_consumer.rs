@@ -3,12 +3,14 @@
 //! rust-consumer rate URL TOPIC PARTITIONS FEEDER STEP AHEAD SECONDS: prints {"perSecond":…,"cpuMicros":…} and exits.
 //! FEEDER is the address of bench/feeder.ts, which documents its protocol.
 //!
+//! rust-consumer row URL TOPIC: a row of the feature benchmark, with the protocol of bench/features/row-process.ts.
+//!
 //! rust-consumer latency URL TOPIC SECONDS PAYLOAD_BYTES: sends messages sequentially, and prints the latency from send
 //! to receipt as {"medianMs":…,"p99Ms":…}.
 
 use std::{
     env,
-    io::{Read, Write},
+    io::{Read, Write, stdin},
     net::TcpStream,
     sync::{
         Arc,
@@ -18,7 +20,7 @@ use std::{
 };
 
 use danube_client::{Consumer, DanubeClient, SubType};
-use figures::{Failure, attributes, measure, noise};
+use figures::{Failure, attributes, cpu_micros, measure, noise};
 use tokio::sync::mpsc;
 
 mod figures;
@@ -36,9 +38,9 @@ async fn main() -> Result<(), Failure> {
             feed.read_exact(&mut [0])?;
             rate(url, topic, feed, step.parse()?, ahead.parse()?, seconds.parse()?).await
         }
+        ["row", url, topic] => row(url, topic).await,
         ["latency", url, topic, seconds, bytes] => latency(url, topic, seconds.parse()?, noise(bytes.parse()?)).await,
-        _ => Err("rust-consumer rate URL TOPIC PARTITIONS FEEDER STEP AHEAD SECONDS | latency URL TOPIC SECONDS BYTES"
-            .into()),
+        _ => Err("invalid arguments; see bench/rust/src/rust_consumer.rs".into()),
     }
 }
 
@@ -72,6 +74,23 @@ async fn rate(
     }
     println!("{figures}");
     Ok(())
+}
+
+async fn row(url: &str, topic: &str) -> Result<(), Failure> {
+    let client = DanubeClient::builder().service_url(url).build().await?;
+    let mut consumer = subscribed(&client, topic).await?;
+    let mut messages = consumer.receive().await?;
+    // On a worker thread, the loop needs no wake-up of the main thread for each message.
+    tokio::spawn(async move {
+        while let Some(line) = tokio::task::block_in_place(|| stdin().lines().next()) {
+            for _ in 0..line?.parse::<u64>()? {
+                consumer.ack(&messages.recv().await.ok_or("the stream ended")?).await?;
+            }
+            println!("{}", cpu_micros());
+        }
+        Ok(())
+    })
+    .await?
 }
 
 async fn latency(url: &str, topic: &str, seconds: f64, payload: Vec<u8>) -> Result<(), Failure> {
