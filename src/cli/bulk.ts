@@ -1,6 +1,7 @@
+import type { BrokerSummary } from "../admin/admin.ts";
 import { isDanubeError } from "../errors.ts";
 import { type BulkSender, bulkOption } from "../producer/bulk.ts";
-import { withCompanionAdmin } from "./companion-admin.ts";
+import { checkSameCluster, withCompanionAdmin } from "./companion-admin.ts";
 import { adminUrlOption, type ConnectionValues } from "./connection.ts";
 import type { Values } from "./options.ts";
 
@@ -28,9 +29,13 @@ export const bulkOptions: typeof waitOption & typeof metricsOption & typeof admi
 };
 
 /** Returns the options with which a command's producers wait for consumers, and fail rather than stop waiting. */
-export function toBulkSender(values: Values<typeof bulkOptions> & ConnectionValues): BulkSender {
+export function toBulkSender(values: Values<typeof bulkOptions> & ConnectionValues, topic: string): BulkSender {
   let brokers: ReturnType<typeof listBrokers> | undefined;
-  const listBrokers = () => withCompanionAdmin(values, (admin) => admin.brokers.list());
+  async function listBrokers(): Promise<BrokerSummary[]> {
+    // Another cluster would point to its own backlog. Without a list, producers try the conventional metrics port.
+    await checkSameCluster(values, topic);
+    return withCompanionAdmin(values, (admin) => admin.brokers.list());
+  }
   return {
     waitForConsumers: !values["no-wait-for-consumers"],
     [bulkOption]: { listBrokers: () => (brokers ??= listBrokers()) },

@@ -47,7 +47,7 @@ A dead letter stays if its subscription is not found, if its message fails again
       const { signal } = interrupt;
       const { "all-subscriptions": allSubscriptions, "consumers-running": consumersRunning } = values;
       const { onLetter, printSummary } = createReport(allSubscriptions);
-      const options = { allSubscriptions, consumersRunning, signal, onLetter, ...toBulkSender(values) };
+      const options = { allSubscriptions, consumersRunning, signal, onLetter, ...toBulkSender(values, topic) };
       const start = (skipTopicCheck: boolean | undefined) =>
         replayDeadLetters(danube, topic, { ...options, skipTopicCheck });
 

@@ -42,7 +42,6 @@ test.each([
   ["consume", ["consume", topic, "--for", "1s"]],
   ["dead-letters replay", ["dead-letters", "replay", topic, "--skip-topic-check"]],
   ["bench", ["bench", "--for", "1s"]],
-  ["produce", ["produce", topic]],
 ])("%s refuses the variable of another cluster, and changes nothing", async (_, args) => {
   const [usual, other] = [await startCluster(0, legacy), await startCluster(0, legacy)];
   const { code, stderr } = await run([...args, "--broker", other.url], "", variablesOf(usual));
@@ -51,6 +50,22 @@ test.each([
     expect(await admin.topics.list({ namespace: "default" })).toMatchObject([{ topic }]);
     expect(await admin.subscriptions.list(topic)).toEqual([]);
   }
+});
+
+test("an import into another cluster is not held up by the backlog of the variable's cluster", async () => {
+  const [usual, other] = [await startCluster(0, { ...legacy, metrics: true }), await startCluster(0, legacy)];
+  await (await usual.danube.subscribe({ topic, subscription: "billing" })).close();
+  const { send } = await usual.danube.createProducer({ topic, dispatch: "reliable" });
+  await Promise.all(Array.from({ length: 256 }, () => send("sale")));
+
+  const { code } = await run(["produce", topic, "--broker", other.url], "sale\n".repeat(3), variablesOf(usual));
+  expect([code, other.broker.messages(topic).length]).toEqual([0, 3]);
+});
+
+test("an import refuses an --admin of another cluster", async () => {
+  const [usual, other] = [await startCluster(0, legacy), await startCluster(0, legacy)];
+  const { code, stderr } = await run(["produce", topic, "--admin", other.broker.adminUrl], "sale", variablesOf(usual));
+  expect([code, stderr]).toEqual([2, expect.stringContaining("DANUBE_URL and --admin belong to different")]);
 });
 
 test("an export refuses an --admin of another cluster", async () => {
