@@ -17,8 +17,8 @@ type LazyFields = Pick<UnaryRequest, "message" | "signal">;
  */
 export class InterceptedRequest {
   readonly request: UnaryRequest;
-  /** The values that interceptors may have changed: a message that they have read, and all that they have assigned. */
-  readonly #used: { message?: Message; signal?: AbortSignal } = {};
+  /** Set once an interceptor has read the message, and so may have changed it. */
+  #message: Message | undefined;
   readonly #input: DescMessage;
   readonly #controller: CallController;
   readonly #body: Uint8Array;
@@ -44,27 +44,17 @@ export class InterceptedRequest {
   }
 
   get message(): Message {
-    if (!("message" in this.#used)) {
-      this.#used.message = decodeRequest(this.#input, this.#isBodyShared ? copyBytes(this.#body) : this.#body);
-    }
-    return this.#used.message as Message;
-  }
-
-  set message(message: Message) {
-    this.#used.message = message;
+    this.#message ??= decodeRequest(this.#input, this.#isBodyShared ? copyBytes(this.#body) : this.#body);
+    return this.#message;
   }
 
   get signal(): AbortSignal {
-    return "signal" in this.#used ? (this.#used.signal as AbortSignal) : this.#controller.signal;
-  }
-
-  set signal(signal: AbortSignal) {
-    this.#used.signal = signal;
+    return this.#controller.signal;
   }
 
   /** Returns the encoded message for sending, unless an interceptor may have changed the message of `forwarded`. */
   takeBody(forwarded: object): Uint8Array | undefined {
-    if (!this.#isUntouched(forwarded, "message")) {
+    if (this.#message || !this.#isUntouched(forwarded, "message")) {
       return undefined;
     }
     this.#isBodyShared = true;
@@ -77,11 +67,7 @@ export class InterceptedRequest {
   }
 
   #isUntouched(forwarded: object, name: keyof LazyFields): boolean {
-    return (
-      forwarded === this.request &&
-      !(name in this.#used) &&
-      Object.getOwnPropertyDescriptor(forwarded, name)?.get === accessors[name].get
-    );
+    return forwarded === this.request && Object.getOwnPropertyDescriptor(forwarded, name)?.get === accessors[name].get;
   }
 }
 
@@ -96,8 +82,9 @@ function lazyProperty<K extends keyof LazyFields>(name: K): PropertyDescriptor &
     get() {
       return this[owner][name];
     },
+    // As with a plain property, an assignment to a derived object leaves the original alone.
     set(value: LazyFields[K]) {
-      this[owner][name] = value;
+      Object.defineProperty(this, name, { value, writable: true, enumerable: true, configurable: true });
     },
   };
 }

@@ -48,6 +48,13 @@ test.each<[string, (request: Request) => object, number]>([
   ["freezes the request", (request) => Object.freeze(request), 1],
   ["replaces the message in a copy", (request) => ({ ...request, message: withPayload(2) }), 2],
   ["assigns a message", (request) => Object.assign(request, { message: withPayload(2) }), 2],
+  ["assigns a message to a proxy", (request) => Object.assign(new Proxy(request, {}), { message: withPayload(2) }), 2],
+  ["assigns to a derived object", (request) => Object.assign(Object.create(request), { message: withPayload(2) }), 2],
+  [
+    "discards such an object",
+    inPlace((request) => Object.assign(Object.create(request), { message: withPayload(2) })),
+    1,
+  ],
   ["redefines the message", (request) => Object.defineProperty(request, "message", { value: withPayload(2) }), 2],
   ["changes a field", inPlace(({ message }) => Object.assign(message, { payload: Uint8Array.of(2) })), 2],
   ["changes the payload's bytes", inPlace(({ message }) => message.payload.fill(2)), 2],
