@@ -27,11 +27,12 @@ const program = `
   console.log(loaded.join("\\n"));
   await danube.close();`;
 
-test("the first send loads six files and node:net, but no package or fetch class", async () => {
+test("the first send loads six files, but no package or fetch class", async () => {
   await using broker = await startBrokerProcess();
   const { output } = await runOn("node", ["--input-type=module", "--eval", program, ...broker.urls]);
 
-  const expected = [...files.map((file) => pathToFileURL(file).href), "node:net"];
+  // Not even node:net is imported, because `import()` fails in an application that is compiled to V8 bytecode.
+  const expected = files.map((file) => pathToFileURL(file).href);
   expect(output.trim().split("\n").toSorted()).toEqual(expected.toSorted());
 });
 
