@@ -9,7 +9,8 @@ import {
 import { type ConnectOptions, connect } from "../src/entries/main.ts";
 import { createSequenceState } from "../src/producer/handle.ts";
 import { createNodeConnectTransport } from "../src/transport/node/transport.ts";
-import { generatedIdAttribute } from "../test/support/generated-id.ts";
+import { attribute } from "../src/wire/attributes.ts";
+import { formatGeneratedId } from "../src/wire/deduplication-id.ts";
 import { payload as defaultPayload, uniqueTopic } from "./workloads.ts";
 
 /** A message for the baselines, which call SendMessage without this client. */
@@ -45,7 +46,7 @@ export async function prepareMessage(
       payload,
       publishTime: BigInt(publishTime),
       producerName: name,
-      attributes: generatedIdAttribute(createSequenceState().session, sequence, publishTime),
+      attributes: { [attribute.generatedId]: formatGeneratedId(createSequenceState().session, sequence, publishTime) },
     });
     const { message: response } = await transport.unary(sendMessage, undefined, 10_000, undefined, message);
     return { ownerUrl: owner.url, message, response };

@@ -2,8 +2,7 @@ import { StreamMessage } from "../../gen/danube/danube_api_wire.ts";
 import { utf8, writeUint32 } from "../lib/bytes.ts";
 import { prefixBytes } from "../transport/broker-transport.ts";
 import { attribute } from "../wire/attributes.ts";
-import { utf8Length, varintLength, writeText, writeVarint } from "../wire/bytes.ts";
-import { generatedIdLength, writeGeneratedId } from "../wire/deduplication-id.ts";
+import { utf8Length, varintLength, writeAscii, writeText, writeVarint } from "../wire/bytes.ts";
 
 // A hand-written encoder for SendMessage requests. SendMessage is called for every message, and a generic encoder would
 // dominate the cost of sending. The tests in test/unit/producer compare the output with that of protobuf-es.
@@ -12,8 +11,8 @@ import { generatedIdLength, writeGeneratedId } from "../wire/deduplication-id.ts
 export interface MessageFields {
   readonly payloadLength: number;
   readonly attributes: Readonly<Record<string, string>>;
-  /** The producer's session, if the message gets a generated ID in addition to `attributes`. */
-  readonly session: string | undefined;
+  /** The value of the ID attribute, in ASCII. It is kept apart, because most messages have no other attribute. */
+  readonly generatedId: string | undefined;
   readonly key: string | undefined;
   /** Sequence number within one `createProducer` session, starting at 1. */
   readonly sequence: number;
@@ -46,7 +45,7 @@ interface EncodedAddress {
 /** Computes the encoded size of a message without encoding it. The broker's size limit applies to this value. */
 export function encodedSize(fields: MessageFields, address: MessageAddress): number {
   const { id, name, schema } = encodedAddress(address);
-  const { payloadLength, attributes, session, key, sequence, publishTime } = fields;
+  const { payloadLength, attributes, generatedId, key, sequence, publishTime } = fields;
   let size = id.length + name.length + schema.length + varintFieldSize(sequence) + varintFieldSize(publishTime);
   if (payloadLength > 0) {
     size += 1 + lengthPrefixedSize(payloadLength);
@@ -56,8 +55,8 @@ export function encodedSize(fields: MessageFields, address: MessageAddress): num
       size += 1 + lengthPrefixedSize(attributeSize(attributeName, attributes[attributeName] as string));
     }
   }
-  if (session !== undefined) {
-    size += 1 + lengthPrefixedSize(generatedIdSize(generatedIdLength(session, sequence, publishTime)));
+  if (generatedId !== undefined) {
+    size += 1 + lengthPrefixedSize(generatedIdSize(generatedId));
   }
   if (key !== undefined) {
     size += 1 + lengthPrefixedSize(utf8Length(key));
@@ -78,7 +77,7 @@ export function writeRequest(
   payload: Uint8Array,
   address: MessageAddress,
 ): void {
-  const { attributes, session, key, sequence, publishTime } = fields;
+  const { attributes, generatedId, key, sequence, publishTime } = fields;
   const { id, name, schema } = encodedAddress(address);
   bytes[0] = 0;
   writeUint32(bytes, 1, requestSize(bytes));
@@ -112,13 +111,12 @@ export function writeRequest(
       offset = writeText(bytes, offset, value);
     }
   }
-  if (session !== undefined) {
-    const length = generatedIdLength(session, sequence, publishTime);
+  if (generatedId !== undefined) {
     bytes[offset++] = 0x3a;
-    offset = writeVarint(bytes, offset, generatedIdSize(length));
+    offset = writeVarint(bytes, offset, generatedIdSize(generatedId));
     bytes.set(generatedIdPrefix, offset);
-    offset = writeVarint(bytes, offset + generatedIdPrefix.length, length);
-    offset = writeGeneratedId(bytes, offset, session, sequence, publishTime);
+    offset = writeVarint(bytes, offset + generatedIdPrefix.length, generatedId.length);
+    offset = writeAscii(bytes, offset, generatedId);
   }
   if (schema.length > 0) {
     bytes.set(schema, offset);
@@ -177,9 +175,9 @@ function attributeSize(name: string, value: string): number {
 }
 
 /** A generated ID replaces one that was copied from another message. */
-function attributeNames({ attributes, session }: MessageFields): string[] {
+function attributeNames({ attributes, generatedId }: MessageFields): string[] {
   const names = Object.keys(attributes);
-  return session !== undefined && attribute.generatedId in attributes
+  return generatedId !== undefined && attribute.generatedId in attributes
     ? names.filter((name) => name !== attribute.generatedId)
     : names;
 }
@@ -192,8 +190,8 @@ const generatedIdPrefix = Uint8Array.of(
   0x12,
 );
 
-function generatedIdSize(valueLength: number): number {
-  return generatedIdPrefix.length + lengthPrefixedSize(valueLength);
+function generatedIdSize(generatedId: string): number {
+  return generatedIdPrefix.length + lengthPrefixedSize(generatedId.length);
 }
 
 function lengthPrefixedSize(length: number): number {

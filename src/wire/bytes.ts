@@ -47,26 +47,6 @@ export function writeAscii(bytes: Uint8Array, start: number, text: string): numb
   return start + text.length;
 }
 
-/** Returns the number of digits that {@link writeDecimal} writes for `value`. */
-export function decimalLength(value: number): number {
-  let length = 1;
-  for (let limit = 10; value >= limit; limit *= 10) {
-    length++;
-  }
-  return length;
-}
-
-/** Writes the digits of a non-negative safe integer. Returns the offset after the last byte written. */
-export function writeDecimal(bytes: Uint8Array, start: number, value: number): number {
-  const end = start + decimalLength(value);
-  for (let offset = end - 1, rest = value; offset >= start; offset--) {
-    const tens = Math.floor(rest / 10);
-    bytes[offset] = 0x30 + (rest - 10 * tens);
-    rest = tens;
-  }
-  return end;
-}
-
 /** Returns the UTF-8 length of `text` in bytes. The result is correct only if `text` has no lone surrogates. */
 export function utf8Length(text: string): number {
   let length = text.length;

@@ -6,8 +6,9 @@ import {
   StreamMessageSchema,
 } from "../../gen/danube/danube_api_pb.ts";
 import { CallFailure } from "../../src/transport/call-failure.ts";
+import { attribute } from "../../src/wire/attributes.ts";
 import * as Code from "../../src/wire/code.ts";
-import { generatedIdAttribute } from "./generated-id.ts";
+import { formatGeneratedId } from "../../src/wire/deduplication-id.ts";
 
 // Brokers that keep no state per producer or message, for tests that measure the heap or the garbage collector. They
 // never fail. All other tests use the embedded broker or the simulation.
@@ -118,7 +119,7 @@ function messageAt(topicName: string, offset: number, messagesPerProducer: numbe
     payload: new TextEncoder().encode(String(offset).padStart(payloadBytes)),
     publishTime: 1n,
     producerName: `p${producer}`,
-    attributes: generatedIdAttribute(producer.toString(16).padStart(16, "0"), sequence, 1),
+    attributes: { [attribute.generatedId]: formatGeneratedId(producer.toString(16).padStart(16, "0"), sequence, 1) },
   });
 }
 

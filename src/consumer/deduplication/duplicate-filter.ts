@@ -79,10 +79,7 @@ export class DuplicateFilter {
     const { source, message } = delivery;
     const isForOthers = attribute.recipient in message.attributes && this.#isForOthers(delivery);
     // Remove the deduplication IDs, so that a message that forwards these attributes is not treated as a duplicate.
-    if (hasOnlyGeneratedId(message.attributes)) {
-      // The usual case. `delete` is slow, and slows every later use of the object.
-      message.attributes = {};
-    } else if (attribute.generatedId in message.attributes) {
+    if (attribute.generatedId in message.attributes) {
       delete message.attributes[attribute.generatedId];
     }
     if (attribute.customId in message.attributes) {
@@ -287,8 +284,4 @@ export class DuplicateFilter {
       this.admit(delivery);
     }
   }
-}
-
-function hasOnlyGeneratedId(attributes: Readonly<Record<string, string>>): boolean {
-  return attribute.generatedId in attributes && Object.keys(attributes).length === 1;
 }

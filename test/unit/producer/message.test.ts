@@ -13,11 +13,9 @@ import {
 import { encodedSize, type MessageAddress, type MessageFields } from "../../../src/producer/message-encoder.ts";
 import { defaultSchema, int64 } from "../../../src/schema/primitives.ts";
 import { utf8Length } from "../../../src/wire/bytes.ts";
-import { generatedIdAttribute } from "../../support/generated-id.ts";
 import { check, choices } from "../../support/property.ts";
 import type { Random } from "../../support/random.ts";
 
-const session = "0123456789abcdef";
 const maxUint64 = 2n ** 64n - 1n;
 // The first and last code point of each UTF-8 length, and those adjacent to the surrogates.
 const characters = [
@@ -40,7 +38,7 @@ const characters = [
 const fields = (options: Partial<MessageFields> = {}): MessageFields => ({
   payloadLength: 0,
   attributes: {},
-  session: undefined,
+  generatedId: undefined,
   key: undefined,
   sequence: 1,
   publishTime: 0,
@@ -74,10 +72,7 @@ function referenceEncode(encoded: EncodedMessage): Uint8Array {
     payload: payloadOf(encoded),
     publishTime: BigInt(fields.publishTime),
     producerName: address.producerName,
-    attributes: {
-      ...fields.attributes,
-      ...(fields.session && generatedIdAttribute(fields.session, fields.sequence, fields.publishTime)),
-    },
+    attributes: { ...fields.attributes, ...(fields.generatedId && { "x-deduplication-id": fields.generatedId }) },
     ...(fields.key !== undefined && { routingKey: fields.key }),
     ...(address.schema && { schemaId: address.schema.schemaId, schemaVersion: address.schema.version }),
   });
@@ -110,7 +105,7 @@ describe("encodeMessage", () => {
       const payload = Uint8Array.from({ length: random.pick(lengths) }, (_, i) => pattern[i % pattern.length] ?? 0);
       const options = {
         attributes: attributes(random),
-        session: random.pick([undefined, session]),
+        generatedId: random.pick([undefined, "0123456789abcdef-1-1790000000000"]),
         key: random.pick([undefined, "", text(random)]),
         sequence: Math.min(Number.MAX_SAFE_INTEGER, Number(uint64(random))),
         publishTime: random.pick([0, 1, 127, 128, 1_790_000_000_000, Number.MAX_SAFE_INTEGER]),
@@ -153,17 +148,9 @@ describe("encodeMessage", () => {
     expect([...encoded.request.subarray(5)]).toEqual([...referenceEncode(encoded)]);
   });
 
-  test("writes the numbers of a generated ID at each change of their length", () => {
-    const numbers = Array.from({ length: 16 }, (_, exponent) => [10 ** exponent - 1, 10 ** exponent]).flat();
-    for (const value of [...numbers, Number.MAX_SAFE_INTEGER]) {
-      const { attributes } = read(message({ session, sequence: value, publishTime: value }));
-      expect(attributes).toEqual(generatedIdAttribute(session, value, value));
-    }
-  });
-
   test("writes one ID attribute, in which a generated ID replaces a copied one", () => {
     const attributes = { a: "1", "x-deduplication-id": "copied" };
-    const encoded = message({ attributes, session });
+    const encoded = message({ attributes, generatedId: "0123456789abcdef-1-0" });
     expect([...encoded.request.subarray(5)]).toEqual([...referenceEncode(encoded)]);
     expect(read(message({ attributes })).attributes).toEqual(attributes);
   });
