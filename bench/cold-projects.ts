@@ -52,7 +52,7 @@ function link(parent: string, source: string, files: readonly string[]): Promise
   for (const file of files) {
     cpSync(join(source, file), join(project, copy, file), { recursive: true });
   }
-  const config = { links: [copy], nodeModulesDir: "auto", imports: { [name]: `jsr:${name}` } };
+  const config = { links: [copy], imports: { [name]: `jsr:${name}` } };
   return installWithDeno(project, programs.client, config);
 }
 
