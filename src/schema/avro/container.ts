@@ -1,4 +1,5 @@
 import type avsc from "avsc";
+import { getBuiltinModule } from "../../lib/builtin-module.ts";
 import { argumentError } from "../../lib/error-details.ts";
 import { LimitError } from "../limits.ts";
 import type { Buffer, BufferConstructor } from "./buffer.ts";
@@ -70,9 +71,7 @@ type Zlib = { inflateRawSync(data: Uint8Array, options: object): Uint8Array };
 
 function inflate(codec: string, data: Uint8Array): Uint8Array {
   // Load `node:zlib` at run time, because an import would make browser bundlers require a polyfill.
-  const zlib = (globalThis as { process?: { getBuiltinModule?(name: string): unknown } }).process?.getBuiltinModule?.(
-    "node:zlib",
-  ) as Zlib | undefined;
+  const zlib = getBuiltinModule<Zlib>("node:zlib");
   if (codec !== "deflate" || !zlib) {
     const name = /^[\w-]{1,20}$/.test(codec) ? codec : "invalid";
     throw argumentError(`unsupported container codec: expected null${zlib ? " or deflate" : ""}, received ${name}`);
