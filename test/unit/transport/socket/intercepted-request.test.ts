@@ -55,6 +55,14 @@ test.each<[string, (request: Request) => object, number]>([
     inPlace((request) => Object.assign(Object.create(request), { message: withPayload(2) })),
     1,
   ],
+  [
+    "replaces the message in a proxy",
+    (request) =>
+      new Proxy(request, {
+        get: (target, name) => (name === "message" ? withPayload(2) : target[name as keyof Request]),
+      }),
+    2,
+  ],
   ["redefines the message", (request) => Object.defineProperty(request, "message", { value: withPayload(2) }), 2],
   ["changes a field", inPlace(({ message }) => Object.assign(message, { payload: Uint8Array.of(2) })), 2],
   ["changes the payload's bytes", inPlace(({ message }) => message.payload.fill(2)), 2],
