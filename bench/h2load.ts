@@ -6,7 +6,7 @@ import { MessageResponseSchema, ProducerService, StreamMessageSchema } from "../
 import { run } from "../scripts/run.ts";
 import type { ConnectOptions } from "../src/entries/main.ts";
 import { frameMessage } from "../src/transport/grpc/messages.ts";
-import { prepareMessage } from "./plain-message.ts";
+import { type PlainMessage, prepareMessage } from "./plain-message.ts";
 import type { Measurement, Row } from "./row.ts";
 import type { ServerName } from "./servers.ts";
 
@@ -16,26 +16,32 @@ import type { ServerName } from "./servers.ts";
  */
 export async function h2loadRows(server: ServerName, options: ConnectOptions): Promise<Row[]> {
   const { code } = await run("h2load", ["--version"]);
-  const row = (inFlight: number): Row => ({
-    server,
-    name: `h2load, ${inFlight} in flight`,
-    inFlight,
-    run: (seconds) => runH2load(options, { inFlight, until: { seconds } }),
-  });
+  function row(inFlight: number): Row {
+    // Prepared once, because a new client in every round would deoptimize the code that this client's rows run.
+    let prepared: Promise<PlainMessage> | undefined;
+    return {
+      server,
+      name: `h2load, ${inFlight} in flight`,
+      inFlight,
+      async run(seconds) {
+        prepared ??= prepareMessage(options);
+        return runH2load(await prepared, { inFlight, until: { seconds } });
+      },
+    };
+  }
   return code === 0 ? [row(1), row(64), row(256)] : [];
 }
 
 export interface H2loadOptions {
   inFlight: number;
   until: { seconds: number } | { count: number };
-  payload?: Uint8Array;
   /** Returns the URL through which h2load reaches the topic's owner. */
   mapUrl?(owner: string): string;
 }
 
-export async function runH2load(options: ConnectOptions, loadOptions: H2loadOptions): Promise<Measurement> {
-  const { inFlight, until, payload, mapUrl = (url) => url } = loadOptions;
-  const { ownerUrl, message, response } = await prepareMessage(options, payload);
+export async function runH2load(prepared: PlainMessage, loadOptions: H2loadOptions): Promise<Measurement> {
+  const { inFlight, until, mapUrl = (url) => url } = loadOptions;
+  const { ownerUrl, message, response } = prepared;
   const url = `${mapUrl(ownerUrl)}/${ProducerService.typeName}/${ProducerService.method.sendMessage.name}`;
   const body = frameMessage(toBinary(StreamMessageSchema, message));
   const responseBytes = frameMessage(toBinary(MessageResponseSchema, response)).length;

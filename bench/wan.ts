@@ -2,6 +2,7 @@ import { run } from "../scripts/run.ts";
 import { connect } from "../src/entries/main.ts";
 import { runH2load } from "./h2load.ts";
 import { benchImports, type ImportOptions } from "./imports.ts";
+import { prepareMessage } from "./plain-message.ts";
 import { formatRunInfo, getRunInfo, type RunSettings } from "./rounds.ts";
 import { withBroker } from "./servers.ts";
 import { type LinkProfile, type ShapedLink, startShapedLink } from "./shaped-link.ts";
@@ -77,8 +78,8 @@ function measureCell(cell: Cell, { rounds, seconds, transport }: WanOptions) {
     const baselines: number[] = [];
     for (let round = 0; round < rounds; round++) {
       uploads.push(await upload(link, brokers, transport, payload, count));
-      const load = { inFlight, until: { count }, payload, mapUrl: link.urlOf };
-      baselines.push((await runH2load({ brokers }, load)).perSecond);
+      const load = { inFlight, until: { count }, mapUrl: link.urlOf };
+      baselines.push((await runH2load(await prepareMessage({ brokers }, payload), load)).perSecond);
     }
     const client = median(uploads.map(({ perSecond }) => perSecond));
     const h2load = median(baselines);
