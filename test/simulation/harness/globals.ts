@@ -46,7 +46,7 @@ export function createGlobals(currentLoop: () => EventLoop, random: Random, outp
     seededRandom: random.next,
     crypto: seededCrypto(random),
     console: { log: print, warn: print, error: print },
-    process: { versions: process.versions, nextTick: process.nextTick, getBuiltinModule: process.getBuiltinModule },
+    process: { versions: process.versions, nextTick: process.nextTick },
     // Garbage collection is not deterministic, so nothing is ever collected.
     WeakRef: StrongRef,
     FinalizationRegistry: undefined,

@@ -119,7 +119,9 @@ async function compile<T>(name: string, contents: string, plugins: Plugin[]): Pr
       "node:process": globals.process,
       "@bufbuild/protobuf/codegenv2": sharedCodegen,
     };
-    evaluate(module, (id: string) => replaced[id] ?? requireReal(id), ...globalNames.map((key) => globals[key]));
+    const load = (id: string) => replaced[id] ?? requireReal(id);
+    Object.assign(globals.process as object, { getBuiltinModule: load });
+    evaluate(module, load, ...globalNames.map((key) => globals[key]));
     return module.exports as T;
   };
 }

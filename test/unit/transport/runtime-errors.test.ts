@@ -1,10 +1,9 @@
-import { connect as connectTcp } from "node:net";
+import net from "node:net";
 import { connect as connectTls } from "node:tls";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../../src/entries/main.ts";
 import { findCause } from "../../../src/transport/error-causes.ts";
 
-vi.mock("node:net", async (original) => ({ ...(await original<object>()), connect: vi.fn() }));
 vi.mock("node:tls", async (original) => ({ ...(await original<object>()), connect: vi.fn() }));
 
 describe.each(["socket", "node"] as const)('transport "%s"', (transport) => {
@@ -13,7 +12,8 @@ describe.each(["socket", "node"] as const)('transport "%s"', (transport) => {
     ["http", new Error("an error that no release has thrown yet")],
     ["https", new TypeError("socket._handle.useUserBuffer is not a function")],
   ])("does not retry if the runtime throws while opening an %s connection (%s)", async (scheme, thrown) => {
-    const dial = vi.mocked(scheme === "http" ? connectTcp : connectTls);
+    const dial = scheme === "http" ? vi.spyOn(net, "connect") : vi.mocked(connectTls);
+    onTestFinished(() => dial.mockRestore());
     dial.mockClear().mockImplementation(() => {
       throw thrown;
     });
