@@ -47,7 +47,7 @@ export async function measureClientLatency(danube: Danube, seconds: number): Pro
   let onHandled: (time: number) => void = () => {};
   const running = subscription.run(() => onHandled(now()));
   const durations: number[] = [];
-  for (const deadline = now() + seconds * 1_000; now() < deadline; ) {
+  for (const deadline = now() + seconds * 1_000; now() < deadline;) {
     const received = new Promise<number>((resolve) => {
       onHandled = resolve;
     });

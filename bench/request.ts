@@ -67,7 +67,7 @@ export function benchRequests(options: RunSettings & { json: boolean }): Promise
 function createMeasurement(request: () => Promise<unknown>): (seconds: number) => Promise<Timings> {
   async function loop(seconds: number): Promise<number[]> {
     const durations: number[] = [];
-    for (const deadline = now() + seconds * 1_000; now() < deadline; ) {
+    for (const deadline = now() + seconds * 1_000; now() < deadline;) {
       const sentAt = now();
       await request();
       durations.push(now() - sentAt);

@@ -26,7 +26,7 @@ jobs:
       - &node
         uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 20
+          node-version: 26
       - run: .ci/run
 
   newcomer:

@@ -20,7 +20,7 @@ jobs:
       - &node
         uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: node scripts/release.ts check "$GITHUB_REF_NAME"
 

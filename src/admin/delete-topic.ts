@@ -47,7 +47,7 @@ async function deleteParts(calls: AdminCalls, topic: string, parts: readonly Top
   let pending = parts;
   let helpers: string[] = [];
   try {
-    for (let stalledRounds = 0; pending.length > 0; ) {
+    for (let stalledRounds = 0; pending.length > 0;) {
       const failure = await tryDelete(calls, topic);
       const remaining = failure || parts[0]?.topic !== topic ? await listRemaining(calls, topic) : [];
       stalledRounds = remaining.length < pending.length ? 0 : stalledRounds + 1;

@@ -56,7 +56,7 @@ export function createDetectingProtocol(options: DetectingProtocolOptions): Prot
     const tried: Generation[] = [];
     const failures: unknown[] = [];
     let candidates: readonly Generation[] | undefined;
-    for (let generation: Generation | undefined = protocolState.generation; ; ) {
+    for (let generation: Generation | undefined = protocolState.generation; ;) {
       tried.push(generation);
       try {
         const result = await operation(dialects[generation]);

@@ -209,7 +209,7 @@ function decodeFast(encoded: Uint8Array): DeliveredMessage | undefined {
   // Use a spread to avoid V8's pretenuring. If objects from an object literal survive a garbage collection, V8
   // allocates later objects from that literal in the old generation.
   const result: DeliveredMessage = { ...empty, attributes: {} };
-  for (let position = 0; position < encoded.length; ) {
+  for (let position = 0; position < encoded.length;) {
     const tag = encoded[position] as number;
     if (tag >> 3 > lastMessageField) {
       position = skipUnknownField(encoded, position, encoded.length, lastMessageField);

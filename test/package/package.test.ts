@@ -48,11 +48,11 @@ test("attw reports no problems", () =>
   runOrThrow("node", [join(tools, "@arethetypeswrong/cli/dist/index.js"), tarball, ...requireEsmRules]));
 
 // These tests run concurrently, because they wait for downloads.
-test.concurrent("installs on Node 20 with each package manager", () => checkPackageManagers(folder, tarball));
+test.concurrent("installs with each package manager", () => checkPackageManagers(folder, tarball));
 
 test.concurrent("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
 
-test.concurrent("reports that Node 20 is required when run on Node 18", () => onOldNode(plainProject));
+test.concurrent("reports that Node 26 is required when run on Node 18", () => onOldNode(plainProject));
 
 test.concurrent.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (bound) =>
   checkWithPeerVersions(bound, folder, tarball),
@@ -71,7 +71,7 @@ test("type-checks with TypeScript 5.9 and 7 in every module resolution mode", ()
 
 test("exports traces and metrics through the OpenTelemetry SDK", () => observed(plainProject));
 
-test("applies mock.module() to require() on Node 22 and 24", async () => {
+test("applies mock.module() to require() on Node 22 and 26", async () => {
   for (const node of [await installRuntime("node", "22.22.0"), "node"]) {
     await runOrThrow(node, ["--experimental-test-module-mocks", "module-mock.cjs"], { cwd: plainProject.folder });
   }
@@ -179,7 +179,7 @@ async function onRuntimes({ folder: cwd }: Project): Promise<void> {
 
 async function onOldNode({ folder: cwd }: Project): Promise<void> {
   const node18 = await installRuntime("node", "18.20.8");
-  const expectedText = "requires Node 20 or later; found Node 18.";
+  const expectedText = "requires Node 26 or later; found Node 18.";
   await expectOutput(expectedText, node18, ["main.mjs"], { cwd, code: 1 });
   await expectOutput(expectedText, node18, [command, "quickstart"], { cwd, code: 1 });
 }

@@ -48,7 +48,7 @@ await broker.close();
 /** @type {string[]} */
 const names = [];
 const all = spans.getFinishedSpans();
-for (let span = all.find((one) => !one.parentSpanContext); span; ) {
+for (let span = all.find((one) => !one.parentSpanContext); span;) {
   const { spanId } = span.spanContext();
   names.push(span.name.replace(` ${topic}`, ""));
   span = all.find((one) => one.parentSpanContext?.spanId === spanId);

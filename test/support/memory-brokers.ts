@@ -70,7 +70,7 @@ export function memoryBrokers(
 
   async function* deliver(signal: AbortSignal): AsyncGenerator<StreamMessage> {
     signal.addEventListener("abort", () => onAck());
-    for (let offset = counts.get("Ack") ?? 0; !signal.aborted; ) {
+    for (let offset = counts.get("Ack") ?? 0; !signal.aborted;) {
       if (offset < (counts.get("Ack") ?? 0) + windowSize) {
         yield messageAt(subscribedTopic, offset++, messagesPerProducer);
       } else {

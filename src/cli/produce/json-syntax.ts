@@ -30,11 +30,7 @@ export function checkDepth(text: string): void {
 }
 
 type ExpectedToken =
-  | "a value"
-  | "a name in double quotes"
-  | "a colon"
-  | "a comma or a closing bracket"
-  | "no more text";
+  "a value" | "a name in double quotes" | "a colon" | "a comma or a closing bracket" | "no more text";
 
 /** Describes the first syntax error, or returns `undefined` for valid JSON. */
 export function describeSyntaxError(text: string): string | undefined {

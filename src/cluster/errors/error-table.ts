@@ -43,12 +43,7 @@ export const layoutHint = "use the partition layout of the existing topic, or an
 
 /** The calls that every producer makes. */
 export type CallName =
-  | "TopicLookup"
-  | "TopicPartitions"
-  | "CreateProducer"
-  | "SendMessage"
-  | "HealthCheck"
-  | "Authenticate";
+  "TopicLookup" | "TopicPartitions" | "CreateProducer" | "SendMessage" | "HealthCheck" | "Authenticate";
 
 export type Action =
   /** Do not retry, and pass the error to the caller. */

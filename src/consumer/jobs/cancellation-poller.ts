@@ -63,7 +63,7 @@ export class CancellationPoller {
 
   async #pollAll(): Promise<void> {
     // Check the newest messages first, so that aborting a handler does not start the next message of the same task.
-    for (const remaining = [...this.#watched.keys()]; remaining.length > 0; ) {
+    for (const remaining = [...this.#watched.keys()]; remaining.length > 0;) {
       const batch = remaining.splice(-maxConcurrentCalls);
       const results = await Promise.all(batch.map((delivery) => this.#isGone(delivery).catch(() => false)));
       for (const [i, delivery] of batch.entries()) {

@@ -164,7 +164,7 @@ async function standByWithProbes(
   const takeoverAfterMs = takeoverDelayMs + takeoverJitterMs * Math.random();
   // If the broker still does not know the consumer after `takeoverAfterMs`, the topic has moved and the active consumer
   // has followed it.
-  for (let unknownMs = 0; unknownMs < takeoverAfterMs && !signal.aborted; ) {
+  for (let unknownMs = 0; unknownMs < takeoverAfterMs && !signal.aborted;) {
     await sleep(pollMs, signal);
     unknownMs = (await isKnown()) ? 0 : unknownMs + pollMs;
     if (unknownMs > 0 || now() < nextProbeAt) {

@@ -87,7 +87,7 @@ export class Backfill {
     const start = this.#position.clone();
     const recovered: DeliveredMessage[] = [];
     let evicted = 0;
-    for (let progressAt = now(), isDone = false; !isDone; ) {
+    for (let progressAt = now(), isDone = false; !isDone;) {
       await sleep(pollMs, closing);
       const { firstNew, held } = this.#repair ?? {};
       // Once released, a new delivery may be on its way. Without it, the end of the backfill is unknown.

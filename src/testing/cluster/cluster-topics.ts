@@ -40,7 +40,7 @@ export function createClusterTopics(
     },
     async waitUntilServed(name, timeoutMs = 0) {
       const record = metadata.topics.get(name) as TopicRecord;
-      for (const startedAt = now(); ; ) {
+      for (const startedAt = now(); ;) {
         const served = find(record);
         if (served) {
           return served;

@@ -31,7 +31,7 @@ export function isInvalidInRust(pattern: string): boolean {
 function tokenize(pattern: string): Token[] | undefined {
   const tokens: Token[] = [];
   let depth = 0;
-  for (let index = 0; index < pattern.length; ) {
+  for (let index = 0; index < pattern.length;) {
     const isInClass = depth > 0;
     const expression = isInClass ? classToken : outerToken;
     expression.lastIndex = index;

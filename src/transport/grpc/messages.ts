@@ -46,7 +46,7 @@ class Splitter implements MessageSplitter {
 
   push(chunk: Uint8Array): void {
     const listener = this.#listener;
-    for (let offset = 0; offset < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length;) {
       if (this.#bufferedBytes === 0 && chunk.length - offset >= prefixBytes) {
         this.#readPrefix(chunk, offset);
       }

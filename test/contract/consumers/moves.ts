@@ -63,7 +63,7 @@ export const moveCases: Case[] = [
         equal(textsOf(await take(consumer, 5)), texts);
         await consumer.flush();
         // A new owner that has not yet loaded the subscription's cursor starts at the next message.
-        for (const isMoved = await move(context, topic); isMoved && attached === round; ) {
+        for (const isMoved = await move(context, topic); isMoved && attached === round;) {
           await sleep(20);
         }
       }

@@ -144,7 +144,7 @@ async function callOnce(broker: EmbeddedBroker, danube: Danube, injected: Inject
 
 /** Verifies that the client still works. Retries, because an attempt may time out on a busy machine. */
 async function retryUntilSuccess(fn: () => Promise<unknown>): Promise<void> {
-  for (const endsAt = Date.now() + longTimeoutMs; ; ) {
+  for (const endsAt = Date.now() + longTimeoutMs; ;) {
     try {
       await fn();
       return;

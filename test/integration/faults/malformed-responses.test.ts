@@ -54,7 +54,7 @@ async function serve(
     session.on("error", () => {});
     age?.(session);
   });
-  server.on("stream", (stream, { ":path": path = "" }) => {
+  server.on("stream", (stream: ServerHttp2Stream, { ":path": path = "" }) => {
     stream.on("error", () => {});
     stream.resume();
     stream.on("end", () => {

@@ -65,7 +65,7 @@ export async function startRawServer(
   server.on("tlsClientError", () => {});
   server.on("session", (session) => session.on("error", () => {}));
   server.on("sessionError", () => {});
-  server.on("stream", (stream, header) => {
+  server.on("stream", (stream: ServerHttp2Stream, header) => {
     const call = { rpc: String(header[":path"]).replace(/.*\//, ""), header };
     calls.push(call);
     stream.on("error", () => {});

@@ -7,7 +7,6 @@ import { text } from "node:stream/consumers";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { commandOf, type Runtime } from "../../../scripts/runtimes.ts";
 import { codeWith } from "../../support/doc-blocks.ts";
-import { installHttp2Node } from "../../support/runner/http2-node.ts";
 import type { Commands, Request, Response } from "./application-child.ts";
 
 export type Transport = "socket" | "node" | "fetch" | "custom";
@@ -28,8 +27,7 @@ const childFile = fileURLToPath(new URL("application-child.ts", import.meta.url)
 const caFile = fileURLToPath(new URL("../../support/certs/ca.pem", import.meta.url));
 
 export async function startApplication(runtime: Runtime, transport: Transport): Promise<Application> {
-  const needsHttp2Node = runtime === "node" && (transport === "node" || transport === "custom");
-  const [executable, ...flags] = needsHttp2Node ? [await installHttp2Node()] : commandOf(runtime);
+  const [executable, ...flags] = commandOf(runtime);
   const child = spawn(executable, [...flags, childFile, transport === "custom" ? writeRecipe(runtime) : transport], {
     // Only `fetch` needs the runtime to trust the CA. The other transports must apply `tls.ca`.
     env: { ...process.env, ...(transport === "fetch" && { NODE_EXTRA_CA_CERTS: caFile, DENO_CERT: caFile }) },

@@ -26,7 +26,7 @@ const current: string = JSON.parse(readFileSync("package.json", "utf8")).devDepe
 const others: Record<Runtime, string[]> = {
   deno: ["2.0.0", "2.1.4", "2.7.14"],
   bun: ["1.2.0", "1.3.14", "1.4.5"],
-  node: ["20.0.0", "26.10.0"],
+  node: ["20.0.0", "24.24.0"],
 };
 const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
 

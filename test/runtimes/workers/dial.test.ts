@@ -154,7 +154,7 @@ test('emits "drain" once after flushing buffered writes', async () => {
   const url = await listen((socket) => {
     socket.pause();
     setTimeout(() => socket.resume(), 100);
-    socket.on("data", (bytes) => {
+    socket.on("data", (bytes: Buffer) => {
       receivedBytes += bytes.length;
       changed += bytes.filter((byte) => byte !== 0).length;
     });

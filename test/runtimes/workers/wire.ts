@@ -55,7 +55,7 @@ export function createWire(): Wire {
         startCount--;
       }
     });
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       const isHeld = held?.push(chunk) !== undefined;
       requests(chunk.subarray(Math.min(preface, chunk.length)));
       preface -= Math.min(preface, chunk.length);
@@ -63,7 +63,7 @@ export function createWire(): Wire {
         other.write(chunk);
       }
     });
-    other.on("data", (chunk) => {
+    other.on("data", (chunk: Buffer) => {
       readResponses(chunk);
       socket.write(chunk);
     });

@@ -56,7 +56,7 @@ export class Replica {
     const { sim } = this.#service;
     for (let backoffMs = 0; !this.#isRemoved; backoffMs = Math.min(40_000, 2 * backoffMs || 10_000)) {
       this.#start();
-      for (let failures = 0; failures < 3 && !this.#hasExited(); ) {
+      for (let failures = 0; failures < 3 && !this.#hasExited();) {
         await sim.sleep(probeIntervalMs);
         failures = this.#example.probe("/live") ? 0 : failures + 1;
         if (!this.#isRemoved && !this.isReady()) {

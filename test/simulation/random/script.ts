@@ -71,7 +71,7 @@ export class Script {
         .catch(() => {});
     }
     const isComplete = () => history.scriptReceipts.size >= acknowledged.length * subscriptions.length;
-    for (const deadline = sim.now() + 45_000; !isComplete() && sim.now() < deadline; ) {
+    for (const deadline = sim.now() + 45_000; !isComplete() && sim.now() < deadline;) {
       await sim.sleep(1_000);
     }
   }

@@ -19,7 +19,7 @@ export interface ReadMode {
 
 /** Consumes with a loop that occasionally exits and restarts. */
 async function loop(subscription: Subscription, handler: BatchHandler, random: Random): Promise<void> {
-  for (let hasExitedLoop = true; hasExitedLoop; ) {
+  for (let hasExitedLoop = true; hasExitedLoop;) {
     hasExitedLoop = false;
     for await (const message of subscription) {
       if (await handler([message])) {
@@ -39,7 +39,7 @@ async function loop(subscription: Subscription, handler: BatchHandler, random: R
 }
 
 async function batches(subscription: Subscription, handler: BatchHandler, random: Random): Promise<void> {
-  for (let hasExitedLoop = true; hasExitedLoop; ) {
+  for (let hasExitedLoop = true; hasExitedLoop;) {
     hasExitedLoop = false;
     for await (const batch of subscription.batches({ limit: 1 + random.below(12), forMs: 50 })) {
       if (!(await handler(batch))) {

@@ -45,7 +45,6 @@ function projectOf(
   coverage: boolean,
 ): TestProjectInlineConfiguration {
   const runtime = (suite.executesOnRuntime && run.runtime) || "node";
-  const needsHttp2Node = suite.executesOnRuntime && runtime === "node" && run.transport === "node";
   // Vite must transform the sources for coverage, for the mocks in setup files, and on the shared server.
   const transformsSources = coverage || suite.test.setupFiles !== undefined || runtime !== "deno";
   return {
@@ -54,12 +53,9 @@ function projectOf(
     ...(runtime === "deno" && { resolve: { alias: packageAlias(true) } }),
     test: {
       name,
-      pool: runtime === "node" && !needsHttp2Node ? "forks" : runtimePool(runtime),
+      pool: runtime === "node" ? "forks" : runtimePool(runtime),
       provide: { run },
-      globalSetup: [
-        ...(suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"]),
-        ...(needsHttp2Node ? ["test/support/runner/http2-node.ts"] : []),
-      ],
+      globalSetup: suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"],
       // The runtime itself loads the package, as it does for users. That is also faster than Vite's module runner.
       server: { deps: { external: (transformsSources ? ["dist"] : ["dist", "src", "gen"]).map(modulesIn) } },
       sequence: { groupOrder: stage + 1 },

@@ -5,11 +5,10 @@ import { fileURLToPath } from "node:url";
 import type { PoolOptions, PoolRunnerInitializer, PoolWorker } from "vitest/node";
 import { commandOf, type Runtime } from "../../../scripts/runtimes.ts";
 import { onMessages, postMessage } from "./channel.ts";
-import { installHttp2Node } from "./http2-node.ts";
 
 const workerFile = fileURLToPath(new URL("worker.ts", import.meta.url));
 
-/** A vitest pool that executes each test file in a process of Deno, Bun or the Node version of http2-node.ts. */
+/** A vitest pool that executes each test file in a process of Deno or Bun. */
 export function runtimePool(runtime: Runtime): PoolRunnerInitializer {
   return { name: runtime, createPoolWorker: (options) => createWorker(runtime, options) };
 }
@@ -29,7 +28,7 @@ function createWorker(runtime: Runtime, { env }: PoolOptions): PoolWorker {
     async start() {
       const server = createServer().unref().listen(0, "127.0.0.1");
       await once(server, "listening");
-      const [command, ...args] = runtime === "node" ? [await installHttp2Node()] : commandOf(runtime);
+      const [command, ...args] = commandOf(runtime);
       const { port } = server.address() as AddressInfo;
       child = spawn(command, [...args, workerFile, String(port)], { env, stdio: ["ignore", "inherit", "inherit"] });
       exited = once(child, "exit").then(([code, signal]) => events.emit("exit", code, signal));

@@ -227,7 +227,6 @@ export const suites: Readonly<Record<string, Suite>> = {
     runs: [
       { run: {}, tier: "quick", exclude: [slowFiles] },
       { ...slowRun("test/promises"), exclude: [realSockets] },
-      // `transport` selects the Node version of http2-node.ts.
       { run: { transport: "node" }, include: [realSockets] },
     ],
   },

@@ -99,7 +99,7 @@ describe("lines", () => {
                 .map((line) => line.replace(/\r$/, ""));
         const input = bytes(text === "" ? "" : `${text}\n`);
         const chunks: Uint8Array[] = [];
-        for (let at = 0; at < input.length; ) {
+        for (let at = 0; at < input.length;) {
           const end = at + (chunkSizes[chunks.length] ?? 7);
           chunks.push(input.subarray(at, end));
           at = end;

@@ -37,7 +37,7 @@ export type Edit<Part> = (part: Part) => unknown;
 /** Applies one edit, or sometimes two, each to a part at any depth. */
 export function applyEdits<Part>(random: Random, edits: Record<string, Edit<Part>>, partsOf: () => Part[]): string[] {
   const applied: string[] = [];
-  for (const count = random.pick([1, 1, 1, 2]); applied.length < count; ) {
+  for (const count = random.pick([1, 1, 1, 2]); applied.length < count;) {
     const [name, edit] = random.pick(Object.entries(edits));
     const parts = partsOf();
     const offset = random.below(parts.length);

@@ -81,7 +81,7 @@ test.concurrent("non-reliable: drops unread messages once the buffers are full",
   await sleep(500);
   await send("after");
   const texts: string[] = [];
-  for (let idle = false; !idle; ) {
+  for (let idle = false; !idle;) {
     const next = iterator.next().then(({ value }) => new TextDecoder().decode(value.payload).trim());
     const text = await Promise.race([next, sleep(1_000)]);
     idle = text === undefined;

@@ -155,7 +155,7 @@ function randomFrame(random: Random): Uint8Array {
 /** Splits bytes into chunks of random size. */
 export function* cut(random: Random, bytes: Uint8Array): Generator<Uint8Array> {
   const maxSize = random.pick([1, 3, 20, 200, 5_000, bytes.length + 1]);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = Math.min(bytes.length, at + 1 + random.below(maxSize));
     yield bytes.slice(at, end);
     at = end;

@@ -13,7 +13,7 @@ describe("canceled calls over node:http2", () => {
 
   async function serve(settings = {}) {
     server = createServer({ settings });
-    server.on("stream", (stream) => {
+    server.on("stream", (stream: ServerHttp2Stream) => {
       accepted.push(stream);
       stream.on("error", () => {});
       stream.once("aborted", () => reset++);

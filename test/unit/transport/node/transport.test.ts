@@ -12,7 +12,7 @@ test.each<[what: string, kind: string, end: (stream: ServerHttp2Stream) => void]
   ['reports a closed connection as "lost"', "lost", ({ session }) => session?.destroy()],
 ])("%s", async (_, kind, end) => {
   const server = createServer();
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     stream.on("error", () => {});
     end(stream);
   });
@@ -90,7 +90,7 @@ test("treats a call to a closed port as never sent", async () => {
 test("resets canceled calls in batches of 16", async () => {
   let streamCount = 0;
   let reset = 0;
-  const server = createServer().on("stream", (stream) => {
+  const server = createServer().on("stream", (stream: ServerHttp2Stream) => {
     streamCount++;
     stream.on("error", () => {}).once("aborted", () => reset++);
   });

@@ -35,7 +35,7 @@ async function serve(onRequest: (stream: ServerHttp2Stream, body: Buffer) => voi
     session.on("error", () => {});
     session.once("close", () => sessions.delete(session));
   });
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     const pieces: Buffer[] = [];
     stream.on("error", () => {});
     stream.on("data", (piece: Buffer) => pieces.push(piece));

@@ -1,5 +1,5 @@
 // Reproduces responses of the gRPC conformance runner (the conformance suite), which is not always available.
-import { createServer, type Http2Server, type OutgoingHttpHeaders } from "node:http2";
+import { createServer, type Http2Server, type OutgoingHttpHeaders, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { Code, createClient } from "@connectrpc/connect";
@@ -33,7 +33,7 @@ afterEach(() => {
 /** Creates a transport to a server that returns the same response to every call. */
 async function clientOf({ header, body = [], trailer }: FakeResponse): Promise<ConnectTransport> {
   server = createServer();
-  server.on("stream", (stream) => {
+  server.on("stream", (stream: ServerHttp2Stream) => {
     stream.on("error", () => {});
     const waitForTrailers = trailer !== undefined;
     stream.respond({ ":status": 200, "content-type": "application/grpc", ...header }, { waitForTrailers });

@@ -22,7 +22,7 @@ export function removeMembers(publication: Publication, mayRename: () => boolean
   function search(members: readonly Path[]): void {
     const suspects: Path[] = [];
     const shown: Path[] = [];
-    for (let pending = members; pending.length > 0; ) {
+    for (let pending = members; pending.length > 0;) {
       pending = pending.flatMap((path) => {
         const isShown = isValueShown(path);
         if (isKeyShown(path) || (isShown && isStripped)) {
