@@ -60,7 +60,7 @@ describe("cases in which connect-node's session manager crashes or hangs", () =>
   });
 
   test("RST_STREAM(NO_ERROR) before a response fails the call", { timeout: 10_000 }, async () => {
-    expect((await callTo((socket) => socket.write(frame(3, 1, uint32(0))))).events).toEqual(["lost"]);
+    expect((await callTo((socket) => socket.write(frame(3, 1, uint32(0))))).events).toEqual(["reset"]);
   });
 
   test("GOAWAY followed by a TCP reset fails the call", { timeout: 10_000 }, async () => {
