@@ -10,8 +10,6 @@ export interface Retention {
   readonly segmentSizeMb: number;
   readonly retention: "until-acknowledged" | "until-expired";
   readonly retentionSeconds: number;
-  /** Whether any retention option was set explicitly. */
-  readonly chosen: boolean;
 }
 
 /** The requested settings of a producer. */

@@ -37,12 +37,6 @@ export interface ReliableDispatch {
   readonly retention: "until-acknowledged" | "until-expired";
   /** See {@link ReliableOptions.retentionSeconds}. */
   readonly retentionSeconds: number;
-  /**
-   * Whether at least one option was passed to {@link reliable}.
-   *
-   * @ignore
-   */
-  readonly chosen: boolean;
 }
 
 const optionNames = ["segmentSizeMb", "retention", "retentionSeconds"] as const satisfies (keyof ReliableOptions)[];
@@ -70,8 +64,8 @@ export function reliable(options: ReliableOptions = {}): ReliableDispatch {
   checkInteger("segmentSizeMb", segmentSizeMb, 1);
   checkOneOf("retention", retention, ["until-acknowledged", "until-expired"]);
   checkInteger("retentionSeconds", retentionSeconds, 1);
-  const chosen = Object.values(options).some((value) => value !== undefined);
-  return { type: "reliable", segmentSizeMb, retention, retentionSeconds, chosen };
+  const hasOptions = Object.values(options).some((value) => value !== undefined);
+  return hasOptions ? { type: "reliable", segmentSizeMb, retention, retentionSeconds } : defaultRetention;
 }
 
 /** Validates the string form of the `dispatch` option of `createProducer`. Throws `TypeError`. */
