@@ -10,7 +10,7 @@ import { type ConnectOptions, connect } from "../src/entries/main.ts";
 import { createSequenceState } from "../src/producer/handle.ts";
 import { createNodeConnectTransport } from "../src/transport/node/transport.ts";
 import { attribute } from "../src/wire/attributes.ts";
-import { formatGeneratedId } from "../src/wire/deduplication-id.ts";
+import { formatGeneratedId, generateId } from "../src/wire/deduplication-id.ts";
 import { payload as defaultPayload, uniqueTopic } from "./workloads.ts";
 
 /** A message for the baselines, which call SendMessage without this client. */
@@ -40,13 +40,14 @@ export async function prepareMessage(
     const { message: created } = await transport.unary(createProducer, undefined, 10_000, undefined, request);
     // The same fields that a default producer sends. The sequence number has the typical length of a run's.
     const [sequence, publishTime] = [100_000, Date.now()];
+    const id = generateId(createSequenceState().session, sequence);
     const message = create(StreamMessageSchema, {
       requestId: BigInt(sequence),
       msgId: { producerId: created.producerId, topicName: topic, brokerAddr: owner.brokerUrl },
       payload,
       publishTime: BigInt(publishTime),
       producerName: name,
-      attributes: { [attribute.generatedId]: formatGeneratedId(createSequenceState().session, sequence, publishTime) },
+      attributes: { [attribute.generatedId]: formatGeneratedId(id, publishTime) },
     });
     const { message: response } = await transport.unary(sendMessage, undefined, 10_000, undefined, message);
     return { ownerUrl: owner.url, message, response };

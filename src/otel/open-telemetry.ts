@@ -139,15 +139,15 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
       activeSources.forEach(removeSource);
     }
 
-    function wrapProducer<T>(producer: Producer<T>, options: Pick<ProducerOptions, "deduplicate">): Producer<T> {
+    function wrapProducer<T>(producer: Producer<T>): Producer<T> {
       addSource(clientMetrics);
       const outbox = clientMetrics.outbox(producer.topic);
-      return instrumentProducer(producer, api, createOperation, outbox, options.deduplicate !== false);
+      return instrumentProducer(producer, api, createOperation, outbox);
     }
 
     return {
       ...danube,
-      createProducer: async (options: ProducerOptions) => wrapProducer(await danube.createProducer(options), options),
+      createProducer: async (options: ProducerOptions) => wrapProducer(await danube.createProducer(options)),
       instrumentProducer: wrapProducer,
       async subscribe(options) {
         const isTemporary = options?.temporary;

@@ -13,7 +13,6 @@ export function instrumentProducer<T, Context>(
   api: OpenTelemetryApi<Context>,
   createOperation: OperationFactory<Context>,
   outbox: Outbox,
-  deduplicates: boolean,
 ): Producer<T> {
   const { topic, name } = producer;
   const begin = createOperation({ type: "send", name: "send", topic });
@@ -41,18 +40,16 @@ export function instrumentProducer<T, Context>(
     if (!existingSpanContext) {
       inject(api, operation.context, carrier);
     }
-    const customId = options?.deduplicationId;
     const tracker = new SendTracker(outbox);
     // `copyOptions` throws for a primitive, which would leave the span open and the message counted as queued.
     const tracedOptions = options ? copyOptions<SendOptions>(Object(options), sendOptionNames) : {};
     tracedOptions.attributes = tracker.attachTo({ ...carrier, ...userAttributes });
     return producer.send(payload, tracedOptions).then(
-      (id) => {
-        const end = tracker.end(undefined, id.partition);
-        // Without deduplication, the message ID is based on the offset, which brokers do not return to producers.
-        const messageId = customId ?? (deduplicates ? `${id.session}-${id.sequence}` : undefined);
-        operation.end(messageId ? { ...end, details: { ...end.details, "messaging.message.id": messageId } } : end);
-        return id;
+      (result) => {
+        const { id, partition } = result;
+        const end = tracker.end(undefined, partition);
+        operation.end(id ? { ...end, details: { ...end.details, "messaging.message.id": id } } : end);
+        return result;
       },
       (reason: unknown) => {
         operation.end(tracker.end({ reason }, undefined));

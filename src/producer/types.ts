@@ -35,7 +35,7 @@ export interface Producer<T = Payload> {
    *
    * @example
    * ```ts
-   * const id = await producer.send("hello", { key: "user-17", attributes: { source: "web" } });
+   * const { id } = await producer.send("hello", { key: "user-17", attributes: { source: "web" } });
    * ```
    */
   readonly send: (payload: T, options?: SendOptions) => Promise<MessageId>;

@@ -177,7 +177,8 @@ export const lifecycleCases: Case[] = [
       const { send } = await danube.createProducer({ topic: topic(), partitions: 1, name: "p" });
       const id = await send("x");
       const { session } = id;
-      equal(jsonRoundTrip({ ...id }), { topic: topic(), partition: 0, producer: "p", session, sequence: 1 });
+      const expected = { id: `${session}-1`, topic: topic(), partition: 0, producer: "p", session, sequence: 1 };
+      equal(jsonRoundTrip({ ...id }), expected);
       const { counters, producers } = jsonRoundTrip<DanubeStatus>(danube.status());
       equal([counters.messagesAcknowledged, producers[0]?.acknowledged], [1, 1]);
       equal(jsonRoundTrip<unknown[]>(events).length, events.length);

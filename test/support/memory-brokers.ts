@@ -8,7 +8,7 @@ import {
 import { CallFailure } from "../../src/transport/call-failure.ts";
 import { attribute } from "../../src/wire/attributes.ts";
 import * as Code from "../../src/wire/code.ts";
-import { formatGeneratedId } from "../../src/wire/deduplication-id.ts";
+import { formatGeneratedId, generateId } from "../../src/wire/deduplication-id.ts";
 
 // Brokers that keep no state per producer or message, for tests that measure the heap or the garbage collector. They
 // never fail. All other tests use the embedded broker or the simulation.
@@ -113,13 +113,14 @@ export function memoryBrokers(
 function messageAt(topicName: string, offset: number, messagesPerProducer: number): StreamMessage {
   const producer = Math.floor(offset / messagesPerProducer) + 1;
   const sequence = (offset % messagesPerProducer) + 1;
+  const session = producer.toString(16).padStart(16, "0");
   return create(StreamMessageSchema, {
     requestId: BigInt(sequence),
     msgId: { producerId: BigInt(producer), topicName, brokerAddr: "a", topicOffset: BigInt(offset) },
     payload: new TextEncoder().encode(String(offset).padStart(payloadBytes)),
     publishTime: 1n,
     producerName: `p${producer}`,
-    attributes: { [attribute.generatedId]: formatGeneratedId(producer.toString(16).padStart(16, "0"), sequence, 1) },
+    attributes: { [attribute.generatedId]: formatGeneratedId(generateId(session, sequence), 1) },
   });
 }
 

@@ -30,6 +30,23 @@ export const acknowledgementCases: Case[] = [
     },
   },
   {
+    name: "send resolves with the ID that the consumer sees",
+    async run(context) {
+      const topic = context.topic("ids");
+      const danube = context.connect();
+      const standard = await danube.createProducer({ topic, dispatch: "reliable" });
+      const plain = await danube.createProducer({ topic, name: "plain", deduplicate: false });
+      const consumer = await danube.subscribe({ topic, subscription: context.subscription("ids"), type: "exclusive" });
+      const generated = await standard.send("1");
+      const custom = await standard.send("2", { deduplicationId: "row 2" });
+      const onlyCustom = await plain.send("3", { deduplicationId: "row 3" });
+      const without = await plain.send("4");
+      const ids = (await take(consumer, 4)).map(({ id }) => id);
+      equal([generated.id, custom.id, onlyCustom.id], ids.slice(0, 3));
+      equal([custom.id, onlyCustom.id, without.id], ["row 2", "row 3", undefined]);
+    },
+  },
+  {
     name: "discards duplicates after another consumer in the same process takes over",
     needs: ["redelivery"],
     async run(context) {
