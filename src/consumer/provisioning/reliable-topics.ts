@@ -41,7 +41,8 @@ export async function checkDeadLetterTopic(
     return;
   }
   const layout = await findLayout(cluster, topic, signal).catch((error) => {
-    // Brokers before 0.17 reject names that are not of this form. Other failures may pass before the first letter.
+    // Brokers before 0.17 reject names that are not of this form. Other failures may end before the first
+    // dead letter.
     if (signal.aborted || !/^\/[\w-]+\/[\w-]+$/.test(topic)) {
       throw error;
     }
