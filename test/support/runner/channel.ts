@@ -19,7 +19,11 @@ export function onMessages(socket: Socket, listener: (message: unknown) => void)
   });
 }
 
-function encode(_key: string, value: unknown): unknown {
+function encode(this: unknown, _key: string, value: unknown): unknown {
+  // JSON would turn an omitted argument into `null`, which Vite's resolver rejects.
+  if (value === undefined && Array.isArray(this)) {
+    return { $undefined: true };
+  }
   if (value instanceof RegExp) {
     return { $regExp: value.source, flags: value.flags };
   }
@@ -29,6 +33,9 @@ function encode(_key: string, value: unknown): unknown {
   return typeof value === "bigint" ? `${value}n` : value;
 }
 
-function decode(_key: string, value: { $regExp?: string; flags?: string } | null): unknown {
+function decode(_key: string, value: { $undefined?: true; $regExp?: string; flags?: string } | null): unknown {
+  if (value?.$undefined) {
+    return undefined;
+  }
   return value?.$regExp === undefined ? value : new RegExp(value.$regExp, value.flags);
 }
