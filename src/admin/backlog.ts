@@ -59,10 +59,16 @@ export function createBacklogQuery(
         "start them with --prom-exporter HOST:PORT, or in a cluster, set ports.prometheus in their configuration";
       throw new DanubeError("UNSUPPORTED", `cannot read backlogs: the brokers serve no metrics; ${fix}`);
     }
-    const fetchAll = async () => (await Promise.all(urls.map(fetchPage))).join("\n");
-    const before = await fetchAll();
+    const pages = await Promise.allSettled(urls.map(fetchPage));
+    const before = pages.map((page) => (page.status === "fulfilled" ? page.value : "")).join("\n");
+    const reachable = urls.filter((_, i) => pages[i]?.status === "fulfilled");
+    // The given URLs may include a broker that is down. That matters only if a partition is on none of the other pages.
+    const failed = pages.find((page) => page.status === "rejected");
+    if (failed && (reachable.length === 0 || owned.some(({ topic, broker }) => !sampleTopic(before, topic, broker)))) {
+      throw failed.reason;
+    }
     await sleep(readingIntervalMs, closed);
-    const after = await fetchAll();
+    const after = (await Promise.all(reachable.map(fetchPage))).join("\n");
     // A former owner keeps its last values, and an advertised loopback address may lead to another cluster.
     return new Map(
       owned.map(({ topic, broker }) => [

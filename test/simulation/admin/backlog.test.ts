@@ -175,6 +175,17 @@ scenario.each([1, 3])("%i old brokers without metrics: the error names the flag"
   expect(await rejection(admin.subscriptions.backlog(topic))).toMatchObject({ code: "UNSUPPORTED", message });
 });
 
+scenario("of the given metrics URLs, only the owner's must be reachable", async (sim) => {
+  const { cluster, admin, publish } = await start(sim, { brokers: 2 });
+  await publish(30);
+  const urlOf = (broker: number) => String(cluster.metricsUrls[broker]);
+  const backlogAt = (url: string) =>
+    admin.subscriptions.backlog(topic, { metrics: ["http://127.0.0.1:9/metrics", url] });
+  const owner = ownerOf(cluster, topic);
+  expect(await backlogAt(urlOf(owner))).toMatchObject([{ estimate: 30, published: 30 }]);
+  expect(await rejection(backlogAt(urlOf(1 - owner)))).toMatchObject({ code: "UNAVAILABLE" });
+});
+
 scenario("rejects bad arguments and a missing topic", async (sim) => {
   const { admin } = await start(sim);
   const { backlog } = admin.subscriptions;
