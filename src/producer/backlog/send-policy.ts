@@ -53,6 +53,8 @@ export class SendPolicy {
   #subscriptions = new Map<string, Watched>();
   #previous: { readonly published: number; readonly time: number } | undefined;
   #maxCredit = initialCredit;
+  /** The lowest upper bound on the messages of other producers. If their count exceeds it, they are still sending. */
+  #earlierRivalSends = Number.POSITIVE_INFINITY;
 
   constructor(options: SendPolicyOptions) {
     this.#options = options;
@@ -67,7 +69,10 @@ export class SendPolicy {
     const published = sample.published - (this.#previous?.published ?? sample.published);
     const intervalMs = page.receivedAt - (this.#previous?.time ?? Number.NEGATIVE_INFINITY);
     this.#previous = { published: sample.published, time: page.receivedAt };
-    this.#update(this.#roster.update(sample), page.receivedAt, state.sent);
+    const rivalSends = sample.published - state.started;
+    this.#earlierRivalSends = Math.min(this.#earlierRivalSends, rivalSends + unseen);
+    const yieldsRoom = state.isPaced() && rivalSends > this.#earlierRivalSends;
+    this.#update(this.#roster.update(sample), page.receivedAt, state.sent, yieldsRoom);
     const isSteady = this.#maxCredit >= pauseAt && this.#active().every(({ estimate }) => keepsUp(estimate));
     const isFast = isSteady && intervalMs < fastReadingRatio * page.tookMs;
     for (const watched of isFast ? this.#active() : []) {
@@ -102,7 +107,7 @@ export class SendPolicy {
     }
   }
 
-  #update(samples: Iterable<[string, SubscriptionSample]>, time: number, sent: number): void {
+  #update(samples: Iterable<[string, SubscriptionSample]>, time: number, sent: number, yieldsRoom: boolean): void {
     const previous = this.#subscriptions;
     this.#subscriptions = new Map();
     for (const [name, sample] of samples) {
@@ -111,7 +116,8 @@ export class SendPolicy {
         // In a young topic, the earlier messages are probably those of the run that the command is resuming.
         const isResuming = this.#options.isBulk && sample.published - sent <= brokerLimit;
         const recentSends = isResuming ? sample.published : Math.min(sent, pauseAt / 2);
-        this.#subscriptions.set(name, watched ? follow(watched, sample, time) : watch(name, sample, time, recentSends));
+        const next = watched ? follow(watched, sample, time, yieldsRoom) : watch(name, sample, time, recentSends);
+        this.#subscriptions.set(name, next);
       }
     }
   }
@@ -170,7 +176,8 @@ function watch(name: string, sample: SubscriptionSample, time: number, recentSen
   return { name, estimate, ceiling, isLimiting: false, isIgnored: false };
 }
 
-function follow(watched: Watched, sample: SubscriptionSample, time: number): Watched {
+/** @param yieldsRoom Whether this producer can afford to wait, and shares the partition with others that may not. */
+function follow(watched: Watched, sample: SubscriptionSample, time: number, yieldsRoom: boolean): Watched {
   const { estimate } = watched;
   const delivered = sample.delivered - estimate.latest.delivered;
   const keepsPace = delivered > 0 && delivered === sample.published - estimate.latest.published;
@@ -182,10 +189,17 @@ function follow(watched: Watched, sample: SubscriptionSample, time: number): Wat
     estimate.reset();
   }
   watched.isIgnored &&= estimate.size >= pauseAt / 2;
-  // A subscription without a running consumer, such as that of a nightly job, may use the broker's whole limit. Once it
-  // receives again, one message is sent for every two, so that no send has to wait for the whole excess.
-  const isIdle = estimate.isComplete && time - estimate.progressedAt > gaugeDelayMs;
-  watched.ceiling = isIdle ? brokerLimit : Math.max(pauseAt, watched.ceiling - Math.max(0, delivered) / 2);
+  const idleMs = time - estimate.progressedAt;
+  if (!estimate.isComplete || idleMs <= gaugeDelayMs) {
+    // One message is sent for every two that are delivered, so that no send has to wait for the whole excess.
+    watched.ceiling = Math.max(pauseAt, watched.ceiling - Math.max(0, delivered) / 2);
+  } else if (yieldsRoom && watched.isLimiting && idleMs <= patienceMs.expected) {
+    // The consumer may be restarting. An import would take the room that live traffic needs until then.
+    watched.ceiling = Math.min(brokerLimit, Math.max(watched.ceiling, estimate.size));
+  } else {
+    // A subscription without a running consumer, such as that of a nightly job, may use the broker's whole limit.
+    watched.ceiling = brokerLimit;
+  }
   return watched;
 }
 

@@ -28,6 +28,14 @@ describe("a producer stops waiting", () => {
     ]);
   });
 
+  scenario("after 18 s, and at the broker's limit, if it has left room for live traffic", async (sim) => {
+    const { produce, consume } = await start(sim);
+    const [billing, importer, gateway] = [await consume("billing", 20), await produce(), await produce()];
+    await Promise.all([importer.paced(600), gateway.serve(1, 10), sim.sleep(5_000).then(billing.stop)]);
+    expect(importer.warnings()).toEqual([expect.stringMatching(gaveUp("billing", "it has received nothing for 18 s"))]);
+    expect(importer.warnings()[0]).toContain("about 256 messages");
+  });
+
   scenario("after half of a send's timeout", async (sim) => {
     const { produce } = await start(sim);
     const importer = await produce({ ...listing("reports"), sendTimeoutMs: 4_000 });
@@ -178,6 +186,34 @@ describe("nothing waits long, or warns,", () => {
       expect(await (await consume("billing")).missing()).toBe(0);
     },
   );
+
+  scenario.each([
+    ["an import without live traffic", "paced", 0],
+    ["a burst beside live traffic", "all", 2],
+  ] as const)("for %s that fits within the broker's limit", async (sim, _, how, perSecond) => {
+    const { produce, consume } = await start(sim);
+    await consume("billing", 3_000, { type: "exclusive" });
+    const [importer, gateway] = [await produce(), await produce()];
+    const live = gateway.serve(perSecond, 5 * perSecond);
+    await importer[how](200);
+    expect([importer.longestWaitMs() < 2_000, importer.warnings()]).toEqual([true, []]);
+    await live;
+  });
+
+  scenario("for servers that await ready() while the consumer restarts", async (sim) => {
+    const { produce, consume } = await start(sim);
+    const [billing, ...gateways] = [await consume("billing"), await produce(), await produce()];
+    const serve = async ({ producer, send }: (typeof gateways)[number]) => {
+      for (let i = 0; i < 130; i++) {
+        await producer.ready();
+        await Promise.all([send(), sim.sleep(100)]);
+      }
+    };
+    await Promise.all([...gateways.map(serve), sim.sleep(3_000).then(billing.stop)]);
+    for (const { longestWaitMs, warnings } of gateways) {
+      expect([longestWaitMs() < 1_000, warnings()]).toEqual([true, []]);
+    }
+  });
 
   scenario("between two runs of a nightly job", async (sim) => {
     const { produce, consume } = await start(sim);

@@ -58,6 +58,23 @@ scenario("one job of 15 s holds up the import, which then does not wait for the 
   expect(importer.longestWaitMs()).toBeLessThan(16_000);
 });
 
+scenario("an import leaves room for live traffic while the consumer restarts", async (sim) => {
+  const { produce, consume, sent } = await start(sim);
+  const [first, importer, gateway] = [await consume("billing", 20), await produce(), await produce()];
+  const restart = async () => {
+    await sim.sleep(5_000);
+    await first.stop();
+    await sim.sleep(10_000);
+    return consume("billing", 20);
+  };
+  const [second] = await Promise.all([restart(), importer.paced(900), gateway.serve(10, 300)]);
+  await second.missing();
+  const missing = [...sent].filter((text) => !first.seen.has(text) && !second.seen.has(text));
+  expect([missing, importer.warnings(), gateway.warnings()]).toEqual([[], [], []]);
+  // It does not wait for the messages that the gateway has added meanwhile.
+  expect(importer.longestWaitMs()).toBeLessThan(11_000);
+});
+
 scenario("a listed consumer may start 15 s late", async (sim) => {
   const { produce, consume } = await start(sim);
   const importer = await produce(listing("billing"));
