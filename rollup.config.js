@@ -44,7 +44,8 @@ let startupChunks;
  */
 function startupChunkOf(id, graph) {
   startupChunks ??= {
-    core: importsOf("web", graph),
+    // What the optional entry points share with the main one must not pull Node's modules into a browser's bundle.
+    core: new Set(["web", "avro", "protobuf", "otel"].flatMap((entry) => [...importsOf(entry, graph)])),
     sockets: importsOf("edge", graph),
     full: importsOf("edge-full", graph, { onDemand: true }),
     node: importsOf("main", graph),
@@ -64,13 +65,6 @@ const unwrapWorkersImport = {
 };
 
 /**
- * Tells Bun not to transpile a file, which it would do at every start of a new container. Bun then reads the file as
- * Latin-1, so the comment must never reach the top of an application's bundle. Rollup keeps a module's leading comments
- * if they end with a line feed. With a carriage return, it removes this one together with the empty export.
- */
-const bunPragma = "// @bun\rexport {};\n";
-
-/**
  * Makes the chunks quick to read. A single non-ASCII character, even in a comment, makes V8 decode the whole file slowly
  * and store it as UTF-16. An escape would change the value of a `String.raw` template, so a chunk that has one is left
  * alone.
@@ -80,8 +74,7 @@ const escapeChunks = {
   renderChunk: (code, { isEntry }) =>
     isEntry || code.includes("String.raw")
       ? null
-      : bunPragma +
-        code.replace(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`),
+      : code.replace(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`),
 };
 
 export default {

@@ -3,7 +3,6 @@
 import { isAscii } from "node:buffer";
 import { globSync, readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
-import { rollup } from "rollup";
 import { expect, test } from "vitest";
 import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { runOn } from "../../scripts/runtimes.ts";
@@ -36,19 +35,11 @@ test("the first send loads six files, but no package or fetch class", async () =
   expect(output.trim().split("\n").toSorted()).toEqual(expected.toSorted());
 });
 
-test.for(chunks)("%s tells Bun not to transpile it", (file) => {
-  expect(readFileSync(file, "utf8")).toMatch(/^\/\/ @bun\s/);
+test.for(chunks)("%s is ASCII, which V8 reads faster", (file) => {
+  expect(isAscii(readFileSync(file))).toBe(true);
 });
 
-test("every file that Bun reads as Latin-1 is ASCII", () => {
-  const untranspiled = globSync("dist/src/**/*.js").filter((file) => readFileSync(file, "utf8").includes("// @bun"));
-  expect(untranspiled.filter((file) => !isAscii(readFileSync(file)))).toEqual([]);
-});
-
-// At the top of a bundle, it would make Bun garble the application's own strings.
-test("Rollup leaves Bun's pragma out of a bundle", async () => {
-  await using bundle = await rollup({ input: "dist/src/entries/web.js", external: /^(@|cloudflare:)/ });
-  const { output } = await bundle.generate({ inlineDynamicImports: true });
-  expect(output[0].code).toContain("function connect(");
-  expect(output[0].code).not.toContain("// @bun");
+// Rollup keeps it at the top of a bundle, where it makes Bun garble the application's own strings.
+test("no file has Bun's pragma", () => {
+  expect(globSync("dist/src/**/*.js").filter((file) => readFileSync(file, "utf8").includes("// @bun"))).toEqual([]);
 });
