@@ -12,8 +12,8 @@ const statusByErrorType: Readonly<Record<number, number>> = {
 };
 
 /**
- * Converts a failure to the form that Danube 0.7.2 or later uses. Danube 0.7.1 and earlier send the error type in a
- * trailer, and report a missing topic as INVALID_ARGUMENT.
+ * Converts a failure to the form that Danube 0.7.2 to 0.22 use. Danube 0.7.1 and earlier send the error type in a
+ * trailer, and report a missing topic as INVALID_ARGUMENT. Danube 0.23 reports a missing consumer as UNAVAILABLE.
  */
 export function normalizeStatus(failure: CallFailure): CallFailure {
   const value = failure.metadata?.get(trailerName);
@@ -25,11 +25,11 @@ export function normalizeStatus(failure: CallFailure): CallFailure {
   return new CallFailure("status", failure.message || errorTrailer?.errorMessage || "", { status, cause: failure });
 }
 
-/** Infers the status from the message, for transports that drop the trailer. */
 function inferStatus({ status, message }: CallFailure): number | undefined {
-  return status === Code.InvalidArgument && /unable to find the (requested )?topic/i.test(message)
-    ? Code.NotFound
-    : undefined;
+  // Some transports drop the trailer.
+  const isMissingTopic = status === Code.InvalidArgument && /unable to find the (requested )?topic/i.test(message);
+  const isMissingConsumer = status === Code.Unavailable && /^the consumer with the id \d+ is not on/i.test(message);
+  return isMissingTopic || isMissingConsumer ? Code.NotFound : undefined;
 }
 
 /** Decodes the base64 error trailer. Returns `undefined` if it is malformed. */

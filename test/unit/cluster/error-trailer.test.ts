@@ -25,7 +25,13 @@ describe("normalizeStatus", () => {
     expect(normalizeStatus(old)).toMatchObject({ status: Code.Unavailable, message: "look it up" });
   });
 
+  test("maps the missing consumer of Danube 0.23 to the NOT_FOUND status", () => {
+    const message = "The consumer with the id 0 is not on this broker any more, subscribe again";
+    expect(normalizeStatus(failure(Code.Unavailable, undefined, message))).toMatchObject({ status: Code.NotFound });
+  });
+
   test.each([
+    ["a broker is unavailable for another reason", failure(Code.Unavailable)],
     ["the status already matches", failure(Code.Unavailable, trailer(ErrorType.SERVICE_NOT_READY))],
     ["the error type is UNKNOWN_ERROR", failure(Code.InvalidArgument, trailer(ErrorType.UNKNOWN_ERROR))],
     ["the error type is unrecognized", failure(Code.InvalidArgument, trailer(77 as ErrorType))],
