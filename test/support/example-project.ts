@@ -15,7 +15,7 @@ export async function runOrThrow(command: string, args: string[], cwd = "."): Pr
 }
 
 /** Advance this date when you update a direct dependency. */
-export const pinnedDate = "2027-01-08";
+export const pinnedDate = "2027-01-09";
 /** Pins the indirect dependencies of projects without a lockfile, except in `npm run latest`. */
 export const pinnedInstall: readonly string[] = process.env["LATEST"]
   ? ["install"]
