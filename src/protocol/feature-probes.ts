@@ -1,7 +1,7 @@
 import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
-import { decodeErrorPattern } from "../cluster/errors/error-table.ts";
+import { decodeErrorPattern, dispatchMismatchPattern } from "../cluster/errors/error-table.ts";
 import { hasLoaded } from "../cluster/operations/log-queries.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import { isHttpFailure } from "../transport/grpc/status.ts";
@@ -91,7 +91,7 @@ export async function queryDispatch(
     return "unknown";
   } catch (reason) {
     const response = isStatusFailure(reason) ? reason.message : "";
-    if (/dispatch strategy does not match/i.test(response)) {
+    if (dispatchMismatchPattern.test(response)) {
       return "non-reliable";
     }
     return response.includes(missingSubject) ? "reliable" : "unknown";

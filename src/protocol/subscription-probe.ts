@@ -28,6 +28,8 @@ export type SubscriptionState = "present" | "absent" | "blocked" | "unknown" | "
 
 /** A name that no subscription has. A Nack for it is never queued. */
 export const noSubscription = "danube-js: no subscription";
+/** Matches a Nack's error if the broker does not serve the topic. The last two wordings are those of Danube 0.23. */
+const missingTopicPattern = /topic \S+ (not found|does not exist|is not served)/i;
 /** An offset that no message has. */
 const noOffset = 2n ** 64n - 1n;
 /** The wait for the subscription, apart from the network. It is short, because a waiting Nack locks its topic. */
@@ -177,10 +179,11 @@ async function sendNack(
       if (reason.status === Code.Unimplemented) {
         return "unsupported";
       }
-      if (requiresTopic && /topic \S+ not found/i.test(reason.message)) {
+      const lacksTopic = missingTopicPattern.test(reason.message);
+      if (requiresTopic && lacksTopic) {
         throw new CallFailure("status", `${target.url} no longer serves the topic`, { status: Code.NotFound });
       }
-      if (/(subscription|topic \S+) not found/i.test(reason.message)) {
+      if (lacksTopic || /subscription not found/i.test(reason.message)) {
         return "absent";
       }
     }

@@ -223,10 +223,10 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
       const topic = resolveTopic(name, request);
       const dispatchDiffers = typeof dispatch !== "string" && topic.record.reliable !== dispatch.reliable;
       if (dispatchDiffers && comparesDispatch && !(softDispatch && topic.record.reliable)) {
-        throw errors.create(
-          "Producer requested dispatch strategy does not match topic strategy",
-          Code.FailedPrecondition,
-        );
+        const message = softDispatch
+          ? `Producer requested reliable dispatch, but topic '${name}' is non-reliable.`
+          : "Producer requested dispatch strategy does not match topic strategy";
+        throw errors.create(message, Code.FailedPrecondition);
       }
       // A standalone broker that creates the topic for this producer skips the schema assignment.
       if (subject !== undefined && !isNew) {

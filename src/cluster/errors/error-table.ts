@@ -23,6 +23,9 @@ import {
 import { isTokenFailure } from "../auth/token-failure.ts";
 import { nameHint } from "../names/topic-name.ts";
 
+/** Matches the refusal of a producer's dispatch mode. The second wording is that of Danube 0.17 or later. */
+export const dispatchMismatchPattern: RegExp = /dispatch strategy does not match|requested reliable dispatch, but/i;
+
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
 export const decodeErrorPattern: RegExp =
   /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
@@ -141,7 +144,7 @@ const commonRules: readonly ErrorRule[] = [
   { calls: createCalls, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT", hint: layoutHint },
   // Another client created the topic concurrently.
   { calls: createCalls, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
-  { calls: createCalls, status: FailedPrecondition, text: /dispatch strategy does not match/i, code: "DISPATCH_MISMATCH" },
+  { calls: createCalls, status: FailedPrecondition, text: dispatchMismatchPattern, code: "DISPATCH_MISMATCH" },
   { calls: createCalls, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH", hint: "a topic has one subject, so make its schema a union of the event types, or use another topic" },
   // The client has already resolved the subject, but the subject may not have reached every broker yet.
   { calls: createCalls, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "retry-limited" },

@@ -176,6 +176,16 @@ test("creates subscriptions when the broker responds slowly", async () => {
   expect(read).toEqual([texts]);
 });
 
+test.each([
+  [5, `topic ${topic} does not exist`],
+  [14, `topic ${topic} is not served by this broker any more, look it up again`],
+])("creates the topic if the permission check gets status %i, as from Danube 0.23", async (code, message) => {
+  const broker = await start();
+  broker.fault({ rpc: "Nack", code, message, times: 1_000 });
+  await client(broker).danube.createProducer({ topic, subscriptions: [{ name: "billing" }], createTimeoutMs: 10_000 });
+  expect(broker.topics()).toHaveLength(1);
+});
+
 test("does not create the topic if the client lacks permission to consume", async () => {
   const broker = await start();
   broker.fault({ rpc: "Nack", code: 7, message: "no binding grants Consume on Topic" });

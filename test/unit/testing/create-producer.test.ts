@@ -228,7 +228,9 @@ test("Danube 0.17 or later accepts a non-reliable producer on a reliable topic",
       });
     await create("reliable", 1);
     await create("other", 0);
-    expect(await failure(create("other", 1))).toEqual([Code.FailedPrecondition, mismatch]);
+    const notReliable = "Producer requested reliable dispatch, but topic '/default/other' is non-reliable.";
+    const message = generation === "0.15" ? mismatch : notReliable;
+    expect(await failure(create("other", 1))).toEqual([Code.FailedPrecondition, message]);
     if (generation === "0.15") {
       expect(await failure(create("reliable", 0))).toEqual([Code.FailedPrecondition, mismatch]);
     } else {
