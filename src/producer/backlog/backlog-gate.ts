@@ -205,8 +205,8 @@ export class BacklogGate implements SendGate, GateState {
 
   /** The credit covers the time until the next reading. */
   #giveUp(reason: string): void {
-    this.#source.giveUp(reason);
     this.#credit = Math.max(this.#credit, this.#held.size, unreadGrant.credit);
+    this.#source.giveUp(reason, this.#credit);
     this.#pollMs = 0;
     this.#releaseHeld();
   }

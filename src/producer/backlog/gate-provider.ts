@@ -38,7 +38,7 @@ export function createGateProvider(dial: Dial, cluster: Cluster, options: Metric
         }
         return monitor.request(state, defer);
       },
-      giveUp: (reason) => monitor?.giveUp(reason),
+      giveUp: (reason, released) => monitor?.giveUp(reason, released),
       backlogs: () => monitor?.backlogs() ?? [],
     };
   }

@@ -38,7 +38,7 @@ export interface GateState {
 export interface GrantSource {
   /** Awaits `defer` before it reads, and may then use a page that another partition has read meanwhile. */
   request(state: GateState, defer: () => Promise<void> | undefined): Promise<Grant>;
-  /** Stops waiting for the subscriptions that are holding back sends. */
-  giveUp(reason: string): void;
+  /** Stops waiting for the subscriptions that are holding back sends. `released` messages are then sent at once. */
+  giveUp(reason: string, released: number): void;
   backlogs(): SubscriptionBacklog[];
 }

@@ -59,8 +59,8 @@ export class PartitionMonitor implements GrantSource {
     return this.#page.policy.decide(reading, state, state.started - settled);
   }
 
-  giveUp(reason: string): void {
-    this.#page?.policy.giveUp(reason);
+  giveUp(reason: string, released: number): void {
+    this.#page?.policy.giveUp(reason, released);
   }
 
   backlogs(): SubscriptionBacklog[] {

@@ -45,6 +45,8 @@ interface Watched {
   isLimiting: boolean;
   /** Set from when sends stop waiting for the subscription until it has caught up. */
   isIgnored: boolean;
+  /** Number of deliveries without a gap while it has limited a caller of `ready()`. A large number shows an import. */
+  importRun: number;
 }
 
 export class SendPolicy {
@@ -53,8 +55,6 @@ export class SendPolicy {
   #subscriptions = new Map<string, Watched>();
   #previous: { readonly published: number; readonly time: number } | undefined;
   #maxCredit = initialCredit;
-  /** The lowest upper bound on the messages of other producers. If their count exceeds it, they are still sending. */
-  #earlierRivalSends = Number.POSITIVE_INFINITY;
 
   constructor(options: SendPolicyOptions) {
     this.#options = options;
@@ -69,10 +69,7 @@ export class SendPolicy {
     const published = sample.published - (this.#previous?.published ?? sample.published);
     const intervalMs = page.receivedAt - (this.#previous?.time ?? Number.NEGATIVE_INFINITY);
     this.#previous = { published: sample.published, time: page.receivedAt };
-    const rivalSends = sample.published - state.started;
-    this.#earlierRivalSends = Math.min(this.#earlierRivalSends, rivalSends + unseen);
-    const yieldsRoom = state.isPaced() && rivalSends > this.#earlierRivalSends;
-    this.#update(this.#roster.update(sample), page.receivedAt, state.sent, yieldsRoom);
+    this.#update(this.#roster.update(sample), page.receivedAt, state);
     const isSteady = this.#maxCredit >= pauseAt && this.#active().every(({ estimate }) => keepsUp(estimate));
     const isFast = isSteady && intervalMs < fastReadingRatio * page.tookMs;
     for (const watched of isFast ? this.#active() : []) {
@@ -99,15 +96,19 @@ export class SendPolicy {
     return { credit, pollMs: isBehind ? pollPauseRatio * page.tookMs : undefined };
   }
 
-  giveUp(reason: string): void {
+  giveUp(reason: string, released: number): void {
     for (const watched of this.#subscriptions.values()) {
-      if (watched.isLimiting) {
+      if (watched.importRun >= pauseAt && watched.estimate.size + released <= brokerLimit) {
+        // Leaving room for live traffic is not worth a failed import.
+        allowWholeLimit(watched);
+      } else if (watched.isLimiting) {
         this.#ignore(watched, reason);
       }
     }
   }
 
-  #update(samples: Iterable<[string, SubscriptionSample]>, time: number, sent: number, yieldsRoom: boolean): void {
+  #update(samples: Iterable<[string, SubscriptionSample]>, time: number, state: GateState): void {
+    const { sent } = state;
     const previous = this.#subscriptions;
     this.#subscriptions = new Map();
     for (const [name, sample] of samples) {
@@ -116,7 +117,7 @@ export class SendPolicy {
         // In a young topic, the earlier messages are probably those of the run that the command is resuming.
         const isResuming = this.#options.isBulk && sample.published - sent <= brokerLimit;
         const recentSends = isResuming ? sample.published : Math.min(sent, pauseAt / 2);
-        const next = watched ? follow(watched, sample, time, yieldsRoom) : watch(name, sample, time, recentSends);
+        const next = watched ? follow(watched, sample, time, state.isPaced()) : watch(name, sample, time, recentSends);
         this.#subscriptions.set(name, next);
       }
     }
@@ -173,11 +174,10 @@ function cautiousCredit(size: number): number {
 function watch(name: string, sample: SubscriptionSample, time: number, recentSends: number): Watched {
   const estimate = new BacklogEstimate(sample, time, recentSends);
   const ceiling = sample.delivered === 0 ? brokerLimit : Math.max(pauseAt, estimate.size);
-  return { name, estimate, ceiling, isLimiting: false, isIgnored: false };
+  return { name, estimate, ceiling, isLimiting: false, isIgnored: false, importRun: 0 };
 }
 
-/** @param yieldsRoom Whether this producer can afford to wait, and shares the partition with others that may not. */
-function follow(watched: Watched, sample: SubscriptionSample, time: number, yieldsRoom: boolean): Watched {
+function follow(watched: Watched, sample: SubscriptionSample, time: number, isPaced: boolean): Watched {
   const { estimate } = watched;
   const delivered = sample.delivered - estimate.latest.delivered;
   const keepsPace = delivered > 0 && delivered === sample.published - estimate.latest.published;
@@ -189,18 +189,24 @@ function follow(watched: Watched, sample: SubscriptionSample, time: number, yiel
     estimate.reset();
   }
   watched.isIgnored &&= estimate.size >= pauseAt / 2;
+  watched.importRun = isPaced && watched.isLimiting ? watched.importRun + Math.max(0, delivered) : 0;
   const idleMs = time - estimate.progressedAt;
   if (!estimate.isComplete || idleMs <= gaugeDelayMs) {
     // One message is sent for every two that are delivered, so that no send has to wait for the whole excess.
     watched.ceiling = Math.max(pauseAt, watched.ceiling - Math.max(0, delivered) / 2);
-  } else if (yieldsRoom && watched.isLimiting && idleMs <= patienceMs.expected) {
+  } else if (watched.importRun >= pauseAt && idleMs <= patienceMs.expected) {
     // The consumer may be restarting. An import would take the room that live traffic needs until then.
     watched.ceiling = Math.min(brokerLimit, Math.max(watched.ceiling, estimate.size));
   } else {
-    // A subscription without a running consumer, such as that of a nightly job, may use the broker's whole limit.
-    watched.ceiling = brokerLimit;
+    // For a subscription without a running consumer, such as that of a nightly job.
+    allowWholeLimit(watched);
   }
   return watched;
+}
+
+function allowWholeLimit(watched: Watched): void {
+  watched.ceiling = brokerLimit;
+  watched.importRun = 0;
 }
 
 /** The temporary subscriptions of `danube consume` and of automatic repair only watch the topic. */

@@ -36,6 +36,16 @@ describe("a producer stops waiting", () => {
     expect(importer.warnings()[0]).toContain("about 256 messages");
   });
 
+  scenario("for a burst at the end of an import, if it exceeds the broker's limit", async (sim) => {
+    const { produce, consume } = await start(sim);
+    const billing = await consume("billing", 20, { type: "exclusive" });
+    const importer = await produce({ order: "none", maxInFlight: 1_000, sendTimeoutMs: 10_000 });
+    await importer.paced(400);
+    billing.ms = 60_000;
+    await importer.all(200);
+    expect(importer.warnings()).toEqual([expect.stringMatching(gaveUp("billing", "a send would otherwise time out"))]);
+  });
+
   scenario("after half of a send's timeout", async (sim) => {
     const { produce } = await start(sim);
     const importer = await produce({ ...listing("reports"), sendTimeoutMs: 4_000 });
@@ -187,29 +197,37 @@ describe("nothing waits long, or warns,", () => {
     },
   );
 
-  scenario.each([
-    ["an import without live traffic", "paced", 0],
-    ["a burst beside live traffic", "all", 2],
-  ] as const)("for %s that fits within the broker's limit", async (sim, _, how, perSecond) => {
+  scenario.each([200, 480])("for the last 256 of an import of %i, although every job is slow", async (sim, total) => {
     const { produce, consume } = await start(sim);
-    await consume("billing", 3_000, { type: "exclusive" });
-    const [importer, gateway] = [await produce(), await produce()];
-    const live = gateway.serve(perSecond, 5 * perSecond);
-    await importer[how](200);
-    expect([importer.longestWaitMs() < 2_000, importer.warnings()]).toEqual([true, []]);
-    await live;
+    await consume("billing", 1_000, { type: "exclusive" });
+    const [importer, startedAt] = [await produce(), sim.now()];
+    await importer.paced(total);
+    expect([sim.now() - startedAt < 5_000 + Math.max(0, total - 256) * 1_000, importer.warnings()]).toEqual([true, []]);
+  });
+
+  scenario.each([
+    ["loop", 1_000],
+    ["paced", 5_100],
+  ] as const)("for the end of an import during one long job (%s)", async (sim, how, limitMs) => {
+    const { produce, consume } = await start(sim);
+    const billing = await consume("billing", 0, { type: "exclusive" });
+    billing.ms = ({ text }) => (text() === "300" ? 12_000 : 50);
+    const importer = await produce({ sendTimeoutMs: 10_000 });
+    await importer[how](480);
+    expect([importer.longestWaitMs() < limitMs, importer.warnings()]).toEqual([true, []]);
+    expect(await billing.missing()).toBe(0);
   });
 
   scenario("for servers that await ready() while the consumer restarts", async (sim) => {
     const { produce, consume } = await start(sim);
     const [billing, ...gateways] = [await consume("billing"), await produce(), await produce()];
     const serve = async ({ producer, send }: (typeof gateways)[number]) => {
-      for (let i = 0; i < 130; i++) {
+      for (let i = 0; i < 180; i++) {
         await producer.ready();
         await Promise.all([send(), sim.sleep(100)]);
       }
     };
-    await Promise.all([...gateways.map(serve), sim.sleep(3_000).then(billing.stop)]);
+    await Promise.all([...gateways.map(serve), sim.sleep(8_000).then(billing.stop)]);
     for (const { longestWaitMs, warnings } of gateways) {
       expect([longestWaitMs() < 1_000, warnings()]).toEqual([true, []]);
     }
