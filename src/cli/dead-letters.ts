@@ -41,7 +41,10 @@ A dead letter stays if its subscription is not found, if its message fails again
     },
     async run(values, [topic = ""]) {
       await withUsageErrors(() => checkTopic(topic));
-      await checkSameCluster(values, topic);
+      // A replay can do without the admin API, so it ignores a DANUBE_ADMIN_URL of another cluster.
+      if (values.admin !== undefined) {
+        await checkSameCluster(values, topic);
+      }
       await using danube = await connectClient(values, { metrics: values.metrics });
       using interrupt = watchInterrupt();
       const { signal } = interrupt;
@@ -52,14 +55,17 @@ A dead letter stays if its subscription is not found, if its message fails again
         replayDeadLetters(danube, topic, { ...options, skipTopicCheck });
 
       // The admin API also knows a subscription that has had no consumer since its topic moved.
-      const isListed = () =>
-        withCompanionAdmin(values, async ({ topics }) =>
-          (await topics.describe(topic)).subscriptions.includes(deadLetterSubscription),
-        ).catch(() => false);
+      const isListed = async () => {
+        await checkSameCluster(values, topic);
+        const { subscriptions } = await withCompanionAdmin(values, ({ topics }) => topics.describe(topic));
+        return subscriptions.includes(deadLetterSubscription);
+      };
 
       const result = await start(values["skip-topic-check"])
         .catch(async (error) =>
-          detailsOf(error).isTopicUnconfirmed && (await isListed()) ? start(true) : Promise.reject(error),
+          detailsOf(error).isTopicUnconfirmed && (await isListed().catch(() => false))
+            ? start(true)
+            : Promise.reject(error),
         )
         .catch((error) => (isDanubeError(error) && error.code === "CANCELED" ? undefined : Promise.reject(error)))
         .finally(printSummary)

@@ -40,7 +40,6 @@ const variablesOf = ({ url, broker }: TestCluster) => ({ DANUBE_URL: url, DANUBE
 test.each([
   ["subscriptions create", create],
   ["consume", ["consume", topic, "--for", "1s"]],
-  ["dead-letters replay", ["dead-letters", "replay", topic, "--skip-topic-check"]],
   ["bench", ["bench", "--for", "1s"]],
 ])("%s refuses the variable of another cluster, and changes nothing", async (_, args) => {
   const [usual, other] = [await startCluster(0, legacy), await startCluster(0, legacy)];
@@ -62,9 +61,22 @@ test("an import into another cluster is not held up by the backlog of the variab
   expect([code, other.broker.messages(topic).length]).toEqual([0, 3]);
 });
 
-test("an import refuses an --admin of another cluster", async () => {
+test("a replay in another cluster does not take the variable's cluster as proof of a dead-letter topic", async () => {
   const [usual, other] = [await startCluster(0, legacy), await startCluster(0, legacy)];
-  const { code, stderr } = await run(["produce", topic, "--admin", other.broker.adminUrl], "sale", variablesOf(usual));
+  await usual.danube.createProducer({ topic, subscriptions: [{ name: "dead-letters" }] });
+  await other.danube.createProducer({ topic, dispatch: "reliable" });
+  await other.danube.createProducer({ topic: "/default/only-here" });
+
+  const { code, stderr } = await run(["dead-letters", "replay", topic, "--broker", other.url], "", variablesOf(usual));
+  expect([code, stderr]).toEqual([1, expect.stringContaining("--skip-topic-check")]);
+});
+
+test.each([
+  ["an import", ["produce", topic]],
+  ["a replay", ["dead-letters", "replay", topic]],
+])("%s refuses an --admin of another cluster", async (_, args) => {
+  const [usual, other] = [await startCluster(0, legacy), await startCluster(0, legacy)];
+  const { code, stderr } = await run([...args, "--admin", other.broker.adminUrl], "sale", variablesOf(usual));
   expect([code, stderr]).toEqual([2, expect.stringContaining("DANUBE_URL and --admin belong to different")]);
 });
 
