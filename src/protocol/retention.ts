@@ -2,13 +2,13 @@ import type { EventLog } from "../events.ts";
 import type { Retention } from "./dialect.ts";
 
 /** The default retention settings, which are sent to Danube 0.4 brokers. `reliable()` without options returns them. */
-export const defaultRetention: Retention & { readonly type: "reliable" } = {
+export const defaultRetention: Retention & { readonly type: "reliable" } = /* @__PURE__ */ Object.freeze({
   type: "reliable",
   segmentSizeMb: 20,
   // Keep unread messages from expiring.
   retention: "until-acknowledged",
   retentionSeconds: 86_400,
-};
+});
 
 /** Warns that Danube 0.5 or later ignores the options of `reliable()`. */
 export function warnIfRetentionIgnored(retention: Retention | undefined, events: EventLog): void {
