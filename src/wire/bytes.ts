@@ -32,10 +32,14 @@ export function writeVarint(bytes: Uint8Array, start: number, value: number): nu
 export function writeText(bytes: Uint8Array, start: number, text: string): number {
   const length = utf8Length(text);
   const offset = writeVarint(bytes, start, length);
-  if (length === text.length && length < 64) {
-    return writeAscii(bytes, offset, text);
+  if (length !== text.length) {
+    // In Node 26, `encodeInto` can omit a last character from U+0400 to U+07FF that would just fit.
+    bytes.set(utf8.encode(text), offset);
+  } else if (length < 64) {
+    writeAscii(bytes, offset, text);
+  } else {
+    utf8.encodeInto(text, bytes.subarray(offset));
   }
-  utf8.encodeInto(text, bytes.subarray(offset));
   return offset + length;
 }
 

@@ -135,6 +135,12 @@ describe("encodeMessage", () => {
     await check(property, 3_000);
   });
 
+  test.each([1, 40, 100, 300])("writes all of a Cyrillic key of %i characters, which ends the request", (length) => {
+    const key = "я".repeat(length);
+    const { request } = message({ key }, address, Uint8Array.of(1));
+    expect(new TextDecoder().decode(request.subarray(-2 * length))).toBe(key);
+  });
+
   test("computes the size of payloads near the broker's limit", () => {
     for (const length of [2_097_151, 2_097_152, 4_194_000, 4_194_304, 5_000_000]) {
       const encoded = message({}, address, new Uint8Array(length));
