@@ -9,7 +9,7 @@ import { executableOf } from "./runtimes.ts";
 export interface BrokerProcessOptions {
   /** Default 1. */
   brokers?: number | undefined;
-  /** Default `"0.15"`. */
+  /** Default `"0.23"`. */
   generation?: BrokerGeneration | undefined;
   /** The proxy that the brokers advertise to clients. */
   connectUrl?: string | undefined;
@@ -24,7 +24,7 @@ export interface BrokerProcess extends AsyncDisposable {
 
 /** Starts the embedded broker in a separate Node process, with the built CLI. */
 export async function startBrokerProcess(options: BrokerProcessOptions = {}): Promise<BrokerProcess> {
-  const { brokers = 1, generation = "0.15", connectUrl, isFaulty = false } = options;
+  const { brokers = 1, generation = "0.23", connectUrl, isFaulty = false } = options;
   const args = ["broker", "--port", "0", "--brokers", String(brokers), "--generation", generation, "--json"];
   if (connectUrl !== undefined) {
     args.push("--connect-url", connectUrl);

@@ -23,7 +23,7 @@ async function runQuickstart(): Promise<number> {
   const text = await readSampleText();
   const lines = text.trimEnd().split("\n");
 
-  await using cluster = await startBroker({ brokers: 3, generation: "0.19" });
+  await using cluster = await startBroker({ brokers: 3 });
   print(`cluster      three embedded brokers at ${cluster.urls.join(", ")}, emulating Danube 0.19`);
 
   await using danube = connect({ brokers: cluster.urls });

@@ -2,7 +2,7 @@ import { checkOneOf } from "../../lib/check.ts";
 import { hasFeature, type Version } from "./features.ts";
 
 /** A Danube version that the embedded broker can emulate. Each value covers all releases that use the same protocol. */
-export type BrokerGeneration = "0.4" | "0.5" | "0.6" | "0.7" | "0.15" | "0.17" | "0.19";
+export type BrokerGeneration = "0.4" | "0.5" | "0.6" | "0.7" | "0.15" | "0.17" | "0.19" | "0.23";
 
 /** The exact release that each generation emulates. */
 const versions: Readonly<Record<BrokerGeneration, Version>> = {
@@ -13,11 +13,12 @@ const versions: Readonly<Record<BrokerGeneration, Version>> = {
   "0.15": "0.15.1",
   "0.17": "0.17.0",
   "0.19": "0.19.0",
+  "0.23": "0.23.0",
 };
 
 export const generations = Object.keys(versions) as readonly BrokerGeneration[];
 
-export function versionOf(generation: BrokerGeneration = "0.15"): Version {
+export function versionOf(generation: BrokerGeneration = "0.23"): Version {
   checkOneOf("generation", generation, generations);
   return versions[generation];
 }
