@@ -36,7 +36,7 @@ const topic = "/default/views";
 /** Counts the sequential calls until a new client's first message to an existing topic is acknowledged. */
 export async function countRoundTrips(scenario: Scenario, dispatch?: "reliable"): Promise<number> {
   const { options, createdWith, backlogAfter } = scenario;
-  await using broker = await startBroker({ generation: "0.19" });
+  await using broker = await startBroker();
   await using creator = connect({ brokers: broker.urls, onEvent() {} });
   const first = await creator.createProducer({ topic, dispatch, ...options, ...createdWith });
   if (backlogAfter !== undefined) {

@@ -64,6 +64,6 @@ jobs:
             sleep 1
           done
           exit 1
-      - run: npm run contract -- --generation 0.19
+      - run: npm run contract
       - if: failure()
         run: docker logs danube

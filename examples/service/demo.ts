@@ -16,7 +16,7 @@ import { subscription, topic } from "./config.ts";
 const { PORT = "8080" } = process.env;
 const orderCount = 200;
 const folder = mkdtempSync(join(tmpdir(), "danube-service-"));
-const broker = await startBroker({ generation: "0.19", tokens: ["demo-token"] });
+const broker = await startBroker({ tokens: ["demo-token"] });
 const env = {
   ...process.env,
   DANUBE_URL: broker.urls.join(),

@@ -18,9 +18,9 @@ export interface Fixture {
   admin: Admin;
 }
 
-/** Starts a cluster (Danube 0.19 by default) and one application. */
+/** Starts a cluster (Danube 0.23 by default) and one application. */
 export async function setUp(sim: Simulation, options: BrokerOptions = {}): Promise<Fixture> {
-  const cluster = await sim.startCluster({ generation: "0.19", ...options });
+  const cluster = await sim.startCluster(options);
   const app = sim.spawn();
   return { cluster, app, danube: app.connect(), admin: app.connectAdmin() };
 }
@@ -33,7 +33,7 @@ export async function replaceWithEmpty(
 ): Promise<SimulatedCluster> {
   await cluster.close();
   await sim.sleep(1_500);
-  return sim.startCluster({ generation: "0.19", ...options, port: Number(new URL(cluster.urls[0] as string).port) });
+  return sim.startCluster({ ...options, port: Number(new URL(cluster.urls[0] as string).port) });
 }
 
 /** Returns the bugs of a version, including those that the embedded broker emulates only by name. */

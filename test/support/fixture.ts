@@ -9,14 +9,14 @@ type ClientOverrides = Partial<Exclude<Parameters<typeof connect>[0], string>>;
 type Fixture = { broker: EmbeddedBroker; admin: Admin; client(overrides?: ClientOverrides): Danube; danube: Danube };
 
 /**
- * Starts embedded brokers (Danube 0.19 by default) and clients, which are closed when the test ends. `client` creates
+ * Starts embedded brokers (Danube 0.23 by default) and clients, which are closed when the test ends. `client` creates
  * an additional client, to simulate another process. Concurrent tests must pass their own `onTestFinished`.
  */
 export async function createFixture(
   options: BrokerOptions = {},
   onFinished: typeof onTestFinished = onTestFinished,
 ): Promise<Fixture> {
-  const broker = await startBroker({ generation: "0.19", ...options });
+  const broker = await startBroker(options);
   const admin = connectAdmin(broker.adminUrl);
   const clients: Danube[] = [];
   function client(overrides: ClientOverrides = {}): Danube {

@@ -50,8 +50,8 @@ async function subscribedTopic(subscription: string): Promise<string> {
 
 describe("topics", () => {
   test.each([
-    ["0.19", "billing", undefined],
-    ["0.19", "shop/billing", "subscription shop/…"],
+    ["0.23", "billing", undefined],
+    ["0.23", "shop/billing", "subscription shop/…"],
     ["0.15", "billing", "subscription billing"],
   ] as const)(
     "topics create reports growth (Danube %s, subscription %s)",

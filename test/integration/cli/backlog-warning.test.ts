@@ -35,7 +35,7 @@ test.each([
 
 test.each([
   ["within the limit", 256, 256, []],
-  ["on a version without a limit", 260, 260, ["--generation", "0.19"]],
+  ["on a version without a limit", 260, 260, ["--generation", "0.23"]],
   ["that it loses itself", 260, 256, ["--faults", "lag-is-lost"]],
 ])("`danube broker` is silent about a backlog %s", async (_, backlog, delivered, flags) => {
   expect(await fallBehind(backlog, delivered, flags)).toEqual([]);

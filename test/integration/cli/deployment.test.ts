@@ -5,7 +5,7 @@ import { crossProduct, sampleOf } from "../../support/tables.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 const topic = "/default/orders";
-const generations = ["0.15", "0.17", "0.19"] as const;
+const generations = ["0.15", "0.17", "0.23"] as const;
 
 describe.each(generations)("the deployment recipe on Danube %s", (generation) => {
   /** Divides the rows of a table among the versions. */

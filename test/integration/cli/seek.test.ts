@@ -6,7 +6,7 @@ import { createFixture, texts } from "../../support/fixture.ts";
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 
-async function start(generation: BrokerGeneration = "0.19", partitions?: number) {
+async function start(generation: BrokerGeneration = "0.23", partitions?: number) {
   const fixture = await createFixture({ generation });
   const { send } = await fixture.danube.createProducer({ topic, partitions, dispatch: "reliable", route: () => 0 });
   for (const text of ["a", "b", "c"]) {
@@ -33,7 +33,7 @@ test.each([
 });
 
 test("subscriptions seek reports each partition, and accepts an offset only for a single one", async () => {
-  const { seek } = await start("0.19", 2);
+  const { seek } = await start("0.23", 2);
   expect(JSON.parse((await seek(topic, "billing", "next", "--json")).stdout)).toEqual([
     { subscription: "billing", topic: `${topic}-part-0`, offset: 3 },
     { subscription: "billing", topic: `${topic}-part-1`, offset: 0 },

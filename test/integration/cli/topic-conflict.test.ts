@@ -16,7 +16,7 @@ const split = "/default/split";
 let broker: EmbeddedBroker;
 
 beforeAll(async () => {
-  broker = await startBroker({ generation: "0.19" });
+  broker = await startBroker();
   await broker.createTopic(plain);
   await broker.createTopic(split, { partitions: 3 });
 });

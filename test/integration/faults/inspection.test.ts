@@ -51,7 +51,7 @@ test.each([
 
 test.each([false, true])("no object of a working client shows a secret (telemetry: %s)", async (isTraced) => {
   const serverTls = { cert: pem("server.pem"), key: pem("server.key") };
-  await using broker = await startBroker({ generation: "0.19", tokens: [secret], tls: serverTls });
+  await using broker = await startBroker({ tokens: [secret], tls: serverTls });
   const credentials = { token: secret, tls: { ca: pem("ca.pem"), cert: pem("client.pem"), key, passphrase: secret } };
   const events: unknown[] = [];
   const cache = cacheIn({ get: () => undefined, put() {} });

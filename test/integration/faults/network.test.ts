@@ -52,7 +52,7 @@ const texts = numberedTexts(20);
 const unknownOutcome = { code: "UNAVAILABLE", outcome: "unknown" };
 
 async function setUp({ options, isWeb }: Variant, oneWayMs: number, { expect, onTestFinished }: TestContext) {
-  const broker = await startBroker({ generation: "0.19", web: isWeb });
+  const broker = await startBroker({ web: isWeb });
   const link = await startLink(broker.webUrl ?? (broker.urls[0] as string), oneWayMs);
   const relay = await startRelay(link.url);
   const events: DanubeEvent[] = [];

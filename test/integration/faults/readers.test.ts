@@ -131,7 +131,7 @@ test("runs each handler in the async context of the run() call", async () => {
   expect(found).toEqual(Array(3).fill(["outside", true]));
 });
 
-test.each(["0.15", "0.19"] as const)(
+test.each(["0.15", "0.23"] as const)(
   "a stopped shared consumer does not block other consumers on Danube %s",
   async (generation) => {
     const { rows, danube, broker } = await setUp(30, { generation });

@@ -36,7 +36,7 @@ describe.each(rowsOf(runtime))("$transport, $protocol, $security", ({ transport,
     const web = protocol === "gRPC-Web";
     const tls = security === "TLS" && { cert: pem("server.pem"), key: pem("server.key") };
     application = await startApplication(runtime, transport);
-    broker = await startBroker({ generation: "0.19", loadMs: 0, web, ...(tls && !web && { tls }) });
+    broker = await startBroker({ loadMs: 0, web, ...(tls && !web && { tls }) });
     const url = broker.webUrl ?? (broker.urls[0] as string);
     const proxy = tls && web ? await terminateTls(() => portOf(url), "server", ["http/1.1"]) : undefined;
     target = proxy ? `https://127.0.0.1:${proxy.port}` : url;

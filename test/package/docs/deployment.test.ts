@@ -30,7 +30,7 @@ for (const [way, generation] of ["the CLI", "deployTopic"].flatMap(
   (way) =>
     [
       [way, "0.15"],
-      [way, "0.19"],
+      [way, "0.23"],
     ] as const,
 )) {
   test(`${way} creates all that a service needs, and can be repeated, on ${generation}`, async () => {

@@ -46,7 +46,7 @@ export async function runCommands(broker: EmbeddedBroker, folder: string, block:
   for (const [name, content] of Object.entries(files)) {
     writeFileSync(join(folder, name), content);
   }
-  await using other = await startBroker({ generation: "0.19" });
+  await using other = await startBroker();
   const env = { CLI: resolve("dist/src/cli/main.js"), DANUBE_URL: broker.urls[0], DANUBE_ADMIN_URL: broker.adminUrl };
   for (const command of commandsOf(block)) {
     const line = unattended(command).replace(otherBroker, other.urls.join());

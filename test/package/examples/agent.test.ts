@@ -5,7 +5,7 @@ import { startProgram } from "../../support/example-project.ts";
 
 const pollOptions = { timeout: 30_000, interval: 5 };
 
-async function serve(generation: "0.15" | "0.17" | "0.19", stepMs: number) {
+async function serve(generation: "0.15" | "0.17" | "0.23", stepMs: number) {
   const broker = await startBroker({ generation });
   onTestFinished(() => broker.close());
   const start = (name: string) =>
@@ -22,7 +22,7 @@ async function serve(generation: "0.15" | "0.17" | "0.19", stepMs: number) {
   return { broker, start, url, id, readFirstEvent };
 }
 
-test.each(["0.15", "0.17", "0.19"] as const)(
+test.each(["0.15", "0.17", "0.23"] as const)(
   "completes a job on Danube %s even if workers are killed",
   async (generation) => {
     const { broker, start, id, readFirstEvent } = await serve(generation, 100);
@@ -62,7 +62,7 @@ test.each(["0.15", "0.17", "0.19"] as const)(
 );
 
 test("cancels a running job with an HTTP DELETE request", async () => {
-  const { broker, start, url, id, readFirstEvent } = await serve("0.19", 60_000);
+  const { broker, start, url, id, readFirstEvent } = await serve("0.23", 60_000);
   const worker = start("worker");
   await worker.prints(`${id} plan`);
   expect((await fetch(`${url}/jobs/${id}`, { method: "DELETE" })).status).toBe(204);

@@ -40,7 +40,7 @@ const servers: Record<string, Server> = {
 test.each(Object.entries(servers))("%s publishes only a POST that fits, and loses none of it", async (_, server) => {
   const { command, path = "", subscription, usesGrpcWeb, wrapsBody } = server;
   const topic = `/default/${server.topic}`;
-  const { broker, danube } = await createFixture({ generation: "0.19", web: true });
+  const { broker, danube } = await createFixture({ web: true });
   const port = await freePort();
   const settings = [`PORT=${port}`, `DANUBE_URL=${usesGrpcWeb ? broker.webUrl : broker.urls}`];
   const { pid } = await startProgram("env", [...settings, ...command], port);

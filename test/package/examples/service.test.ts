@@ -20,7 +20,7 @@ async function setUp(runtime: Runtime, options: BrokerOptions = {}) {
   mkdirSync(".test-results", { recursive: true });
   const folder = mkdtempSync(".test-results/service-");
   cpSync("examples/service", folder, { recursive: true });
-  const generation = runtime === "bun" ? "0.19" : "0.15";
+  const generation = runtime === "bun" ? "0.23" : "0.15";
   const broker = await startBroker({ generation, tokens: ["valid-token"], autoCreateTopics: false, ...options });
   onTestFinished(() => broker.close().then(() => rmSync(folder, { recursive: true })));
   const env = {

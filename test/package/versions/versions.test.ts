@@ -79,7 +79,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   }
 
   test.concurrent("the README's consumer example receives the publisher example's messages", async () => {
-    await using broker = await startBroker({ generation: "0.19" });
+    await using broker = await startBroker();
     const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) =>
       code.replace(docsBroker, broker.urls.join()),
     );
@@ -160,7 +160,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   });
 
   test.concurrent("reconnects a producer and a consumer after a broker restart", async () => {
-    await using broker = await startBroker({ generation: "0.19", tls: serverTls });
+    await using broker = await startBroker({ tls: serverTls });
     await Promise.all(["/default/in", "/default/out"].map((topic) => broker.createTopic(topic)));
     const published = () => broker.messages("/default/out").map(({ text }) => text);
     const running = start("reconnect.mjs", { brokers: broker.urls, tls: { ca } });
@@ -292,7 +292,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     });
 
     test("the documented task runs the CLI, with the admin API and the optional Avro package", async () => {
-      await using broker = await startBroker({ generation: "0.19" });
+      await using broker = await startBroker();
       // The task must find this version of Deno.
       const PATH = [dirname(executable), process.env["PATH"]].join(delimiter);
       const taskEnv = { ...env, PATH, DANUBE_URL: broker.urls.join() };

@@ -12,7 +12,7 @@ const dimensions: Dimensions<Cell> = {
   path: rowsOf(paths),
   dispatch: ["reliable", "non-reliable"],
   type: ["shared", "exclusive", "failover", "key-shared"],
-  generation: ["0.15", "0.19"],
+  generation: ["0.15", "0.23"],
   token: Object.keys(deniedCalls) as Cell["token"][],
   partitions: [0, 2],
   earlier: [0, 1, 5],

@@ -16,7 +16,7 @@ export interface Setting {
   readonly path: Path & { readonly name: string };
   readonly dispatch: Dispatch;
   readonly type: SubscriptionType;
-  readonly generation: "0.15" | "0.19";
+  readonly generation: "0.15" | "0.23";
   readonly token: keyof typeof deniedCalls;
   readonly partitions: number;
   /** Number of messages that are handled before the disturbance. */

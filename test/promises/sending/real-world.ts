@@ -20,7 +20,7 @@ const timeoutMs = 30_000;
 export function real(transportOptions: Options, viaProxy = false): RunInWorld {
   return async (extraOptions, script) => {
     const id = ++worlds;
-    const broker = await startBroker({ generation: "0.19", web: transportOptions.transport === "fetch" });
+    const broker = await startBroker({ web: transportOptions.transport === "fetch" });
     const relay = await startRelay(broker.webUrl ?? (broker.urls[0] as string));
     const proxy = viaProxy ? await connectProxy(() => Number(new URL(relay.url).port)) : undefined;
     const events: client.DanubeEvent[] = [];

@@ -9,7 +9,7 @@ type OptionsOf = (modules: ClientModules) => ClientOptions;
 /** A world on the virtual clock. In a Worker, the whole script is one request. */
 export function simulated(kind: "process" | "Worker", optionsOf?: OptionsOf): RunInWorld {
   async function run(sim: Simulation, ...[extraOptions, script]: Parameters<RunInWorld>): Promise<void> {
-    const broker = await sim.startCluster({ generation: "0.19" });
+    const broker = await sim.startCluster();
     const host = kind === "Worker" ? sim.startWorker() : sim.spawn();
     const events: DanubeEvent[] = host.events;
     const options = { ...optionsOf?.(host.modules), ...extraOptions, brokers: broker.urls } as ConnectOptions;

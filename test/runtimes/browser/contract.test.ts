@@ -12,7 +12,7 @@ import { startSite } from "./site.ts";
 
 // Runs the contract suite in a browser against a three-broker cluster behind Envoy with TLS.
 
-const generation = "0.19";
+const generation = "0.23";
 
 const found = (specifier: string) => new URL(import.meta.resolve(specifier));
 /** The browser modules of avsc, and polyfills for the Node APIs that they use. */

@@ -5,10 +5,10 @@ import { createFixture, pollOptions } from "../../support/fixture.ts";
 import { openPage, startBrowser } from "./browsers.ts";
 
 /** Danube 0.15 deletes the subscription of a page only through its admin port. */
-const generations = ["0.15", "0.19"] as const;
+const generations = ["0.15", "0.23"] as const;
 type Generation = (typeof generations)[number];
 
-async function served(args: string[], cwd?: string, generation: Generation = "0.19") {
+async function served(args: string[], cwd?: string, generation: Generation = "0.23") {
   const { broker, admin } = await createFixture({ generation });
   const port = await freePort();
   const env = {

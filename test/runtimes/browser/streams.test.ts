@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => Promise.all([site.close(), browser.close()]));
 
 async function start(origin = site.origin) {
-  const broker = await startBroker({ generation: "0.19", web: { origins: [origin] } });
+  const broker = await startBroker({ web: { origins: [origin] } });
   onTestFinished(broker.close);
   await broker.createTopic(topic, { dispatch: "non-reliable" });
   const context = await browser.open();

@@ -15,7 +15,7 @@ test.for([
   ["without TLS", undefined],
   ["with TLS", { cert: pem("server.pem"), key: pem("server.key") }],
 ] as const)("a page publishes and subscribes through the embedded gateway %s", async ([, tls]) => {
-  await using broker = await startBroker({ generation: "0.19", brokers: 3, web: true, tls });
+  await using broker = await startBroker({ brokers: 3, web: true, tls });
   const site = await startSite((await bundle(script, "browser", withEntry("web-full"))).code, { tls: Boolean(tls) });
   onTestFinished(site.close);
   const browser = await startBrowser();
@@ -29,7 +29,7 @@ test.for([
 });
 
 test("an edge function publishes and subscribes through the embedded gateway", async () => {
-  await using broker = await startBroker({ generation: "0.19", brokers: 3, web: true });
+  await using broker = await startBroker({ brokers: 3, web: true });
   const runtime = new EdgeRuntime({ initialCode: (await bundle(script, "edge-light", withEntry("web-full"))).code });
   const call = `roundTrip(${JSON.stringify(broker.webUrl)}, ${JSON.stringify(texts)})`;
   expect([...(await runtime.evaluate<Promise<string[]>>(call))]).toEqual(texts);

@@ -22,7 +22,7 @@ beforeAll(async () => {
 }, 30_000);
 
 beforeEach(async () => {
-  broker = await startBroker({ generation: "0.19" });
+  broker = await startBroker();
   await broker.createTopic(topic, { dispatch: "reliable" });
   danube = connect({ brokers: broker.urls });
   worker = await serveWorker(code, { durableObjects: { OBJECTS: "AbortingObject" } });

@@ -4,7 +4,7 @@ import type { Step } from "./flusher.ts";
 import { startWorker } from "./workerd.ts";
 
 test("preserves message order for 300 concurrent requests during a broker restart", async () => {
-  const [worker, broker] = await Promise.all([startWorker("flusher.ts"), startBroker({ generation: "0.19" })]);
+  const [worker, broker] = await Promise.all([startWorker("flusher.ts"), startBroker()]);
   onTestFinished(async () => void (await Promise.all([worker.close(), broker.close()])));
   const request = (step: Step) => worker.request(step);
   await broker.createTopic("/default/orders");

@@ -8,7 +8,7 @@ import { startWorker } from "./workerd.ts";
 const topic = "/default/chat";
 
 async function start() {
-  const broker = await startBroker({ generation: "0.19" });
+  const broker = await startBroker();
   const wire = createWire();
   const bindings = { DANUBE_URL: await wire.relay(broker.urls[0] as string) };
   const worker = await startWorker("rooms-worker.ts", { bindings, durableObjects: { ROOMS: "Room" } });

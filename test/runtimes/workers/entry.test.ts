@@ -33,7 +33,7 @@ async function readmeWorker(program: string, brokers: string) {
   return worker;
 }
 
-test.each(["0.15", "0.19"] as const)("the README's publisher and consumer run in Workers (%s)", async (generation) => {
+test.each(["0.15", "0.23"] as const)("the README's publisher and consumer run in Workers (%s)", async (generation) => {
   await using broker = await startBroker({ generation });
   const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) => code);
   const publishing = await readmeWorker(publisher, broker.urls.join());

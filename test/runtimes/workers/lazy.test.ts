@@ -7,7 +7,7 @@ import type { Step } from "./lazy-publisher.ts";
 import { startWorker } from "./workerd.ts";
 
 test("a lazy producer at module scope serves every request, even after one that abandoned its creation", async () => {
-  await using broker = await startBroker({ generation: "0.19" });
+  await using broker = await startBroker();
   await broker.createTopic("/default/orders", { partitions: 2 });
   const worker = await startWorker("lazy-publisher.ts", { bindings: { DANUBE_URL: broker.urls[0] as string } });
   onTestFinished(() => worker.close());
@@ -32,7 +32,7 @@ test.each(["lazy", "shared"] as const)(
   "concurrent requests restore the deleted topic of a %s producer",
   async (kind) => {
     const topic = "/default/orders";
-    await using broker = await startBroker({ generation: "0.19", brokers: 3 });
+    await using broker = await startBroker({ brokers: 3 });
     await using admin = connectAdmin(broker.adminUrl);
     const worker = await startWorker("subscribing-publisher.ts", { bindings: { DANUBE_URL: broker.urls.join() } });
     onTestFinished(() => worker.close());
@@ -55,7 +55,7 @@ test.each(["lazy", "shared"] as const)(
 );
 
 test("a setup outlasts the request that has loaded the client", async () => {
-  await using broker = await startBroker({ generation: "0.19", brokers: 3 });
+  await using broker = await startBroker({ brokers: 3 });
   await using admin = connectAdmin(broker.adminUrl);
   const worker = await startWorker("lazy-route.ts");
   onTestFinished(() => worker.close());

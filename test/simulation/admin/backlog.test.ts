@@ -37,7 +37,7 @@ scenario.each([
   ["0.15", 1],
   ["0.15", 3],
   ["0.17", 3],
-  ["0.19", 1],
+  ["0.23", 1],
 ] as const)("Danube %s with %i brokers: metrics give an exact backlog", async (sim, generation, brokers) => {
   const { admin, publish, consume } = await start(sim, { generation, brokers });
   await publish(20);
@@ -106,7 +106,7 @@ scenario("omits deleted subscriptions, and completes names with a slash", async 
   expect(backlogs.map(({ subscription }) => subscription)).toEqual(["billing", "shop", "shop/mail", "team/audit"]);
 });
 
-scenario.each(["0.15", "0.19"] as const)("Danube %s: a non-reliable topic has only counts", async (sim, generation) => {
+scenario.each(["0.15", "0.23"] as const)("Danube %s: a non-reliable topic has only counts", async (sim, generation) => {
   const { admin, danube } = await setUp(sim, { generation, metrics: true });
   const { send } = await danube.createProducer({ topic });
   await send("unheard");
@@ -120,7 +120,7 @@ scenario.each(["0.15", "0.19"] as const)("Danube %s: a non-reliable topic has on
 });
 
 scenario.each([1, 3])("without metrics, %i newer brokers give an estimate", async (sim, brokers) => {
-  const { admin, publish, consume } = await start(sim, { generation: "0.19", brokers, metrics: false });
+  const { admin, publish, consume } = await start(sim, { generation: "0.23", brokers, metrics: false });
   await publish(30);
   expect(await admin.subscriptions.backlog(topic)).toMatchObject([{ ...unknown, estimate: 30 }]);
   await consume(30);
@@ -128,7 +128,7 @@ scenario.each([1, 3])("without metrics, %i newer brokers give an estimate", asyn
 });
 
 scenario("a partition that lacks the subscription has no estimate", async (sim) => {
-  const { admin, publish } = await start(sim, { generation: "0.19", metrics: false }, 2);
+  const { admin, publish } = await start(sim, { generation: "0.23", metrics: false }, 2);
   await admin.subscriptions.unsubscribe(`${topic}-part-0`, "billing");
   await publish(5, `${topic}-part-1`);
   expect(await admin.subscriptions.backlog(topic)).toMatchObject([unknown, { estimate: 5 }]);
@@ -151,7 +151,7 @@ scenario("the estimate is the lower of the metrics and the stored cursor", async
 });
 
 scenario("on a newer broker, either source is enough, unless the metrics were asked for", async (sim) => {
-  const { cluster, app, admin, publish } = await start(sim, { generation: "0.19" });
+  const { cluster, app, admin, publish } = await start(sim, { generation: "0.23" });
   await publish(30);
   const metrics = "http://127.0.0.1:9/metrics";
   const cutOff = app.connectAdmin({ mapBrokerUrl: (url) => (url.endsWith("/metrics") ? metrics : url) });
@@ -204,7 +204,7 @@ scenario("a page that hangs fails the call after timeoutMs", async (sim) => {
   expect(sim.now() - startedAt).toBeLessThan(2_100);
 });
 
-scenario.each(["0.15", "0.19"] as const)(
+scenario.each(["0.15", "0.23"] as const)(
   "Danube %s: close() ends a call between its readings",
   async (sim, generation) => {
     const { cluster } = await start(sim, { generation });

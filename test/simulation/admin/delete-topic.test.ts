@@ -61,7 +61,7 @@ describe(bug, () => {
 });
 
 describe("admin.topics.delete", () => {
-  for (const generation of ["0.15", "0.19"] as const) {
+  for (const generation of ["0.15", "0.23"] as const) {
     for (const partitions of [undefined, 3]) {
       scenario(`leaves no cursors on ${generation} with ${partitions ?? "no"} partitions`, async (sim) => {
         const { admin, create, consume } = await start(sim, { generation }, { partitions });

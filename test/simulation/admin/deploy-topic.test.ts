@@ -45,7 +45,7 @@ async function start(sim: Simulation, broker: BrokerOptions) {
 describe.each<[string, BrokerOptions]>([
   ["a standalone 0.15", { generation: "0.15", faults: "0.15.1" }],
   ["a cluster of 0.15", { generation: "0.15", faults: "0.15.1", brokers: 3 }],
-  ["a cluster of 0.19", { generation: "0.19", brokers: 3 }],
+  ["a cluster of 0.19", { generation: "0.23", brokers: 3 }],
 ])("on %s", (_, broker) => {
   scenario("creates everything once", async (sim) => {
     const { app, admin, danube, deploy, publish, read } = await start(sim, broker);
@@ -148,7 +148,7 @@ describe("refuses a conflict before it writes", () => {
 });
 
 scenario("Danube 0.17 and later extend an unlisted subscription, or the deployment fails", async (sim) => {
-  const { cluster, deploy, publish, read } = await start(sim, { generation: "0.19" });
+  const { cluster, deploy, publish, read } = await start(sim, { generation: "0.23" });
   await deploy({ subscriptions: [mail] });
   await deploy({ partitions: 3 });
   await publish();

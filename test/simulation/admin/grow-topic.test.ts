@@ -7,7 +7,7 @@ const topic = "/default/orders";
 scenario.each([
   ["0.15", [{ name: "billing" }], [expect.stringMatching(/SUBSCRIPTION_MISSING: .* billing .* \/default\/orders /)]],
   ["0.15", [], []],
-  ["0.19", [{ name: "billing" }], []],
+  ["0.23", [{ name: "billing" }], []],
 ])(
   "topics.create warns only of subscriptions that it cannot extend (%s, %j)",
   async (sim, generation, subscriptions, output) => {

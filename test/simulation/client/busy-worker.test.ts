@@ -7,7 +7,7 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/quotes";
 
 async function start(sim: Simulation) {
-  const cluster = await sim.startCluster({ generation: "0.19" });
+  const cluster = await sim.startCluster();
   const worker = sim.startWorker({ rttMs: 50 });
   const danube = worker.connect({ brokers: cluster.urls, sendTimeoutMs: 1_000 });
   const { send } = worker.modules.lazyProducer(danube, { topic: "/default/clicks" });

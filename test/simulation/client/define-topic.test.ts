@@ -19,7 +19,7 @@ const subscriptions = [
 const brokers: Record<string, BrokerOptions> = {
   "a standalone 0.15": { generation: "0.15", faults: "0.15.1" },
   "a cluster of 0.15": { generation: "0.15", faults: "0.15.1", brokers: 3 },
-  "a cluster of 0.19": { generation: "0.19", brokers: 3 },
+  "a cluster of 0.19": { generation: "0.23", brokers: 3 },
 };
 
 /** Each process defines the topic with its own copy of the package. */

@@ -54,7 +54,7 @@ scenario.slow("objects that exceed the limit close the connections of their evic
 });
 
 scenario("an object is healthy again after another request has restored their producer", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.19" });
+  const cluster = await sim.startCluster();
   const worker = sim.startWorker();
   const danube = worker.connect({ brokers: cluster.urls });
   await worker.request(async () => {

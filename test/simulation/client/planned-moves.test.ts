@@ -93,7 +93,7 @@ const setups: Record<string, (danube: Danube) => Promise<unknown>> = {
 
 for (const [name, setUp] of Object.entries(setups)) {
   scenario.each([undefined, 3])(`${name} revalidates a cached owner (partitions: %s)`, async (sim, partitions) => {
-    const { danube, move, expectOneOwner } = await start(sim, { generation: "0.19" }, partitions);
+    const { danube, move, expectOneOwner } = await start(sim, { generation: "0.23" }, partitions);
     await danube.createProducer({ topic });
     await move();
     await setUp(danube);
@@ -163,8 +163,8 @@ scenario.each(["dead letter", "reply"])("the first %s revalidates a cached owner
 scenario.each([
   { generation: "0.15", role: "active" },
   { generation: "0.15", role: "standby" },
-  { generation: "0.19", role: "active" },
-  { generation: "0.19", role: "standby" },
+  { generation: "0.23", role: "active" },
+  { generation: "0.23", role: "standby" },
 ])("a running consumer does not return to a cached owner: %j", async (sim, { generation, role }) => {
   const { danube, move, expectOneOwner } = await start(sim, { generation });
   const options = { topic, subscription: "billing", type: "exclusive" } as const;

@@ -164,7 +164,7 @@ scenario.slow("a dead letter that cannot be set up is reported under the name of
   expect(app.warnings("RECEIVE_STALLED")).toHaveLength(1);
 });
 
-describe.each(["0.15", "0.19"] as const)("on Danube %s, a client stays ready", (generation) => {
+describe.each(["0.15", "0.23"] as const)("on Danube %s, a client stays ready", (generation) => {
   scenario.slow("while it sets up producers, subscriptions, dead letters and replies for itself", async (sim) => {
     const { app, danube } = await start(sim, { generation, brokers: 3 });
     const orders = await danube.subscribe({ ...billing, deadLetter: "/default/failed" });

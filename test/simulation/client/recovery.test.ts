@@ -63,7 +63,7 @@ async function timeOf(sim: Simulation, promise: Promise<unknown>): Promise<numbe
   return sim.now() - startedAt;
 }
 
-describe.each(["0.15", "0.17", "0.19"] as const)("a topic moves to another broker (Danube %s)", (generation) => {
+describe.each(["0.15", "0.17", "0.23"] as const)("a topic moves to another broker (Danube %s)", (generation) => {
   const options: BrokerOptions = { generation, faults: ["moved-stream-stays-open"] };
 
   scenario("the new owner acknowledges an in-flight send within 0.2 s", async (sim) => {
@@ -212,7 +212,7 @@ describe("the process is suspended", () => {
     expect(stored()).toEqual(["before", "after"]);
   });
 
-  scenario.slow.each(["0.15", "0.17", "0.19"])(
+  scenario.slow.each(["0.15", "0.17", "0.23"])(
     "another consumer receives the unacknowledged message after the ack timeout (Danube %s)",
     async (sim, generation) => {
       const { cluster, app, danube } = await start(sim, { generation });

@@ -20,7 +20,7 @@ const transports = {
 const transportNames = ["socket", "intercepted"] as const;
 
 async function setUp(sim: Simulation, link: LinkShape, options: ClientOptions = {}, broker: BrokerOptions = {}) {
-  const cluster = await sim.startCluster({ generation: "0.19", ...broker });
+  const cluster = await sim.startCluster({ ...broker });
   const app = sim.spawn(link);
   const danube = app.connect(options);
   const create = (overrides: Partial<ProducerOptions> = {}) =>

@@ -216,9 +216,9 @@ describe("stalls", () => {
       expect(danube.health()).toMatchObject(ready);
     });
 
-    scenario("reports no stall on Danube 0.19, which keeps the topic's log", async (sim) => {
+    scenario("reports no stall on Danube 0.23, which keeps the topic's log", async (sim) => {
       const { cluster, danube, publish } = await start(sim, {
-        faults: "0.19",
+        faults: "0.23",
         brokers: 3,
       });
       const orders = await danube.subscribe(billing);
@@ -232,7 +232,7 @@ describe("stalls", () => {
     scenario.each([
       ["0.15", "0.15.1", 2],
       ["0.17", "0.17", 2],
-      ["0.19", "0.19", 1],
+      ["0.23", "0.23", 1],
     ])("a requester keeps receiving replies on Danube %s", async (sim, generation, faults, names) => {
       const { cluster, danube } = await start(sim, { generation, faults, brokers: 3, loadMs: 1 });
       const service = await sim.spawn().connect().subscribe(billing);
@@ -254,7 +254,7 @@ describe("stalls", () => {
     });
 
     scenario.each([
-      ["keeps", "0.19"],
+      ["keeps", "0.23"],
       ["replaces", "0.17"],
     ])("a requester %s its subscription on Danube %s if the reply topic loads slowly", async (sim, action, version) => {
       const { cluster, danube } = await start(sim, { generation: version, faults: version, brokers: 3, loadMs: 2_500 });
@@ -301,7 +301,7 @@ describe("stalls", () => {
   });
 });
 
-describe.each(["0.15", "0.17", "0.19"] as const)("a healthy application on Danube %s", (generation) => {
+describe.each(["0.15", "0.17", "0.23"] as const)("a healthy application on Danube %s", (generation) => {
   scenario("reports no stall during normal operation", async (sim) => {
     const { danube, publish, expectHealthy } = await start(sim, { generation });
     const subscribe = (subscription: string) => danube.subscribe({ topic, subscription, type: "exclusive" });
@@ -340,7 +340,7 @@ scenario.each(["ready()", "one burst", "a fixed concurrency"])(
 );
 
 describe("a healthy application with replicas", () => {
-  scenario.each(["0.15", "0.17", "0.19"])(
+  scenario.each(["0.15", "0.17", "0.23"])(
     "reports no stall while replicas and temporary subscriptions open and close on Danube %s",
     async (sim, generation) => {
       const { danube, admin, publish, expectHealthy } = await start(sim, { generation });

@@ -28,7 +28,7 @@ const links = {
 const keysOf = <T extends object>(object: T) => Object.keys(object) as (keyof T)[];
 
 async function setUp(sim: Simulation, link: LinkShape, proxyOptions: Http2ProxyOptions, options: ClientOptions = {}) {
-  const cluster = await sim.startCluster({ generation: "0.19" });
+  const cluster = await sim.startCluster();
   const proxy = await startProxy(sim, cluster.urls[0] as string, proxyOptions);
   const app = sim.spawn(link);
   const danube = app.connect({ brokers: proxy.url, mapBrokerUrl: () => proxy.url, ...options });

@@ -9,7 +9,7 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/inbox";
 const hang = () => new Promise<void>(() => {});
 
-describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
   async function open(sim: Simulation, dispatch: "reliable" | "non-reliable" = "reliable", partitions?: number) {
     const fixture = await setUp(sim, { generation });
     const { send } = await fixture.danube.createProducer({

@@ -8,7 +8,7 @@ const deadLetter = "/default/failed";
 const billing = { topic, subscription: "billing", deadLetter };
 const reject = () => Promise.reject(new Error("no database"));
 
-describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
   const faults = generation === "0.15" ? "0.15.1" : generation;
 
   /** Resolves when a handler has started that fails after 100 ms. */

@@ -60,7 +60,7 @@ scenario.each<[string, RunOptions, boolean, boolean]>([
 
 scenario.each([
   ["0.15", /requires Danube 0\.17/],
-  ["0.19", /requires the permission ManageTopic/],
+  ["0.23", /requires the permission ManageTopic/],
 ])("explain() detects a missing ack() without broker diagnostics (%s)", async (sim, generation, reason) => {
   const { danube, cluster } = await setUp(sim, { generation });
   cluster.fault({ rpc: "ExplainConsumerStall", ...denied });

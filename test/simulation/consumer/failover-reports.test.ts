@@ -108,8 +108,8 @@ scenario.slow.each(["shared", "exclusive", "key-shared"] as const)(
 );
 
 scenario.slow.each([
-  ["0.19", "a log that has survived", 0],
-  ["0.19", "no permission to check the log", 2],
+  ["0.23", "a log that has survived", 0],
+  ["0.23", "no permission to check the log", 2],
   ["0.17", "a new log that is longer than the old one", 1],
   ["0.15", "a log that has survived", 2],
 ] as const)("Danube %s with %s gives %i reports", async (sim, generation, situation, count) => {
@@ -129,7 +129,7 @@ scenario.slow.each([
 });
 
 scenario.slow.each([
-  ["0.19", "has always been empty", 0],
+  ["0.23", "has always been empty", 0],
   ["0.17", "has lost its log", 1],
 ] as const)(
   "on Danube %s, a consumer without messages whose topic %s gives %i reports",

@@ -4,7 +4,7 @@ import { scenario } from "../harness/scenario.ts";
 
 const topic = "/default/prices";
 
-scenario.each(["0.19", "0.15"])(
+scenario.each(["0.23", "0.15"])(
   "a key-shared consumer of a non-reliable topic loses nothing after a pause, on Danube %s",
   async (sim, generation) => {
     const cluster = await sim.startCluster({ generation });

@@ -8,8 +8,8 @@ const billing = { topic, subscription: "billing", type: "key-shared" } as const;
 scenario.slow.each([
   ["0.17", 0],
   ["0.17", 60_000],
-  ["0.19", 0],
-  ["0.19", 60_000],
+  ["0.23", 0],
+  ["0.23", 60_000],
 ] as const)(
   "a key-shared replica whose keys are idle suspects no stall on %s, while another has a job of %i ms",
   async (sim, generation, jobMs) => {

@@ -84,7 +84,7 @@ scenario.each(["shared", "exclusive", "key-shared"])(
 scenario.each(["Canceled", "Aborted", "ResourceExhausted"])(
   "retries an extension that fails with %s",
   async (sim, status) => {
-    const { cluster, subscribe } = await start(sim, "0.19", {
+    const { cluster, subscribe } = await start(sim, "0.23", {
       maxRedeliveryCount: 1,
       poisonPolicy: "dead-letter",
       deadLetterTopic: dead,

@@ -8,8 +8,8 @@ const topic = "/default/prices";
 const cases = [
   ["0.15", "shared"],
   ["0.15", "exclusive"],
-  ["0.19", "shared"],
-  ["0.19", "exclusive"],
+  ["0.23", "shared"],
+  ["0.23", "exclusive"],
 ] as const;
 type Case = (typeof cases)[number];
 
@@ -84,7 +84,7 @@ scenario.slow.each(cases)("resubscribes if the new stream fails to open (%s, %s)
 scenario("close() during the renewal leaves the messages to others", async (sim) => {
   const { cluster, renewals, loseConnection, subscription, publishFor, publishWhile } = await start(
     sim,
-    "0.19",
+    "0.23",
     "shared",
   );
   await loseConnection();

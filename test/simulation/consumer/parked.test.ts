@@ -21,7 +21,7 @@ scenario("a reader that fails keeps the dead letter of a request", async (sim) =
   expect(await texts(await openLetters(), 1)).toEqual(["payment"]);
 });
 
-scenario.each(["0.15", "0.19"])(
+scenario.each(["0.15", "0.23"])(
   "parked messages that a replica has handled do not count (%s)",
   async (sim, generation) => {
     const { cluster, danube } = await setUp(sim, { generation });

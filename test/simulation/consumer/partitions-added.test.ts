@@ -34,7 +34,7 @@ describe("newly added partitions", () => {
   const topic = "/default/orders";
   const grown = { topic, partitions: 4, grow: true };
 
-  scenario.slow.each(["0.17", "0.19"])("delivers messages from new partitions (Danube %s)", async (sim, generation) => {
+  scenario.slow.each(["0.17", "0.23"])("delivers messages from new partitions (Danube %s)", async (sim, generation) => {
     const { danube, cluster, admin } = await setUp(sim, { generation, faults: generation, brokers: 3 });
     await cluster.createTopic(topic, { partitions: 2 });
     await admin.subscriptions.setFailurePolicy(topic, "stopped", { ackTimeoutMs: 77_000 });
@@ -65,9 +65,9 @@ describe("newly added partitions", () => {
   scenario.each([
     ["an old broker", "0.15", "reliable", "billing", /its subscriptions may miss.*0\.17/],
     ["an old broker, with admin", "0.15", "reliable", "billing", /the subscriptions billing may miss/],
-    ["no permission", "0.19", "reliable", "billing", /ManageTopic/],
-    ["a name with a slash", "0.19", "reliable", "shop/billing", /shop\/…/],
-    ["a non-reliable topic", "0.19", "non-reliable", "billing", /up to a minute/],
+    ["no permission", "0.23", "reliable", "billing", /ManageTopic/],
+    ["a name with a slash", "0.23", "reliable", "shop/billing", /shop\/…/],
+    ["a non-reliable topic", "0.23", "non-reliable", "billing", /up to a minute/],
   ])(
     "createProducer() warns if a subscription may miss messages in new partitions (%s)",
     async (sim, reason, generation, dispatch, subscription, message) => {

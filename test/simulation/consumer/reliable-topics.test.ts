@@ -42,7 +42,7 @@ scenario.each(generations)(
 );
 
 scenario("an intent asks for a reliable topic too", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.19" });
+  const { cluster, danube } = await setUp(sim, { generation: "0.23" });
   await cluster.createTopic(topic, nonReliable);
   await expect(danube.subscribe({ ...billing, create: { intent: "task_queue" } })).rejects.toMatchObject(
     mismatch(topic),
@@ -61,7 +61,7 @@ scenario.each([{}, { partitions: 3 }, { dispatch: "durable" }])("create: %j is r
 });
 
 scenario("a temporary subscription accepts non-reliable topics", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.19" });
+  const { cluster, danube } = await setUp(sim, { generation: "0.23" });
   await cluster.createTopic(topic, nonReliable);
   await cluster.createTopic(deadLetter, nonReliable);
   const letters = await danube.subscribe({ topic: deadLetter, subscription: "viewer" });
@@ -72,7 +72,7 @@ scenario("a temporary subscription accepts non-reliable topics", async (sim) => 
   expect(await letters.run(() => {}, { forMs: 1_000 })).toMatchObject({ handled: 1 });
 });
 
-scenario.each(["0.5", "0.15", "0.19"] as const)(
+scenario.each(["0.5", "0.15", "0.23"] as const)(
   "keeps a message whose dead-letter topic is created as non-reliable later (Danube %s)",
   async (sim, generation) => {
     const { cluster, app, danube } = await setUp(sim, { generation });
@@ -103,7 +103,7 @@ scenario("a requester rejects a non-reliable reply topic", async (sim) => {
   await expect(danube.createRequester({ topic })).rejects.toMatchObject(mismatch("/default/_replies is non-reliable"));
 });
 
-describe.each(["0.5", "0.15", "0.19"] as const)("a requester on Danube %s", (generation) => {
+describe.each(["0.5", "0.15", "0.23"] as const)("a requester on Danube %s", (generation) => {
   scenario.each([
     ["non-reliable", 1],
     ["reliable", 20],

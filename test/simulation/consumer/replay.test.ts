@@ -39,7 +39,7 @@ async function start(sim: Simulation, options: BrokerOptions = {}, partitions?: 
   };
 }
 
-scenario.each(["0.7", "0.15", "0.17", "0.19"])(
+scenario.each(["0.7", "0.15", "0.17", "0.23"])(
   "only the subscriptions that failed handle a replay (Danube %s)",
   async (sim, generation) => {
     const { send, serve, letters, replay, cluster } = await start(sim, { generation });
@@ -95,7 +95,7 @@ scenario("a message that keeps failing in two subscriptions does not multiply", 
   }
 });
 
-scenario.each(["0.15", "0.17", "0.19"])(
+scenario.each(["0.15", "0.17", "0.23"])(
   "keeps the letters of a missing subscription, and replays those behind them (Danube %s)",
   async (sim, generation) => {
     const { send, serve, letters, replay, admin, danube } = await start(sim, { generation });
@@ -125,7 +125,7 @@ scenario.each(["0.15", "0.17", "0.19"])(
   },
 );
 
-scenario.each(["0.15", "0.19"])(
+scenario.each(["0.15", "0.23"])(
   "replays to a subscription whose consumers are stopped (Danube %s)",
   async (sim, generation) => {
     const { send, serve, letters, replay, cluster } = await start(sim, { generation });
@@ -255,7 +255,7 @@ scenario.each([
   ["0.15", undefined],
   ["0.15", 2],
   ["0.17", undefined],
-  ["0.19", 2],
+  ["0.23", 2],
 ] as const)("leaves a wrong topic as it was (Danube %s, %s partitions)", async (sim, generation, partitions) => {
   const { serve, danube, admin, app, cluster } = await start(sim, { generation }, partitions);
   await serve("billing");
@@ -270,7 +270,7 @@ scenario.each([
   expect((await admin.topics.describe(topic)).subscriptions).toEqual(["billing"]);
 });
 
-scenario.each(["0.15", "0.19"])(
+scenario.each(["0.15", "0.23"])(
   "replays after the dead-letter topic has moved (Danube %s)",
   async (sim, generation) => {
     const { send, serve, letters, replay, admin } = await start(sim, { generation, brokers: 2 });
@@ -320,7 +320,7 @@ scenario.each([
   ["0.15", false],
   ["0.15", true],
   ["0.17", false],
-  ["0.19", false],
+  ["0.23", false],
 ] as const)(
   "keeps the dead letters of a non-reliable topic until consumersRunning is set (Danube %s, allSubscriptions: %s)",
   async (sim, generation, allSubscriptions) => {

@@ -26,7 +26,7 @@ const readers: Record<string, (orders: Subscription, handle: (message: Message) 
   },
 };
 
-describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
   async function open(sim: Simulation, options: Partial<SubscribeOptions> = {}, partitions?: number) {
     const fixture = await setUp(sim, { generation, faults: generation === "0.15" ? "0.15.1" : generation });
     const { danube } = fixture;

@@ -49,8 +49,8 @@ const parking = (parked: string | undefined): Handler<Uint8Array> =>
 describe("handles the messages again", () => {
   scenario.each([
     ["0.17", undefined, false],
-    ["0.19", 3, false],
-    ["0.19", 3, true],
+    ["0.23", 3, false],
+    ["0.23", 3, true],
   ] as const)("after each seek (%s, partitions: %s, custom IDs: %s)", async (sim, generation, partitions, hasIds) => {
     const { app, sendAll, runOnce, seek } = await open(sim, { generation }, { partitions });
     await sendAll(hasIds);

@@ -34,9 +34,9 @@ scenario.each<[string, (subscription: Subscription, app: Application) => unknown
 scenario.each([
   ["exclusive", "0.15.1", 266, ["MESSAGES_MISSED"]],
   ["shared", "0.15.1", 266, ["BACKLOG_SUSPECT"]],
-  ["shared", "0.19", 266, []],
+  ["shared", "0.23", 266, []],
 ])("a job that closes at once reports a skipped backlog (%s, %s)", async (sim, type, faults, limit, codes) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: faults === "0.19" ? faults : "0.15", faults });
+  const { cluster, app, danube } = await setUp(sim, { generation: faults === "0.23" ? faults : "0.15", faults });
   await cluster.createTopic(topic, { dispatch: "reliable" });
   const { run } = await danube.subscribe({ ...options, type });
   for (let i = 0; i < 400; i++) {

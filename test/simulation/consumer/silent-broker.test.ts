@@ -13,7 +13,7 @@ const codesOf = (app: Application) => app.warnings().map(({ code }) => code);
 const countOf = (app: Application, type: string) => app.events.filter((event) => event.type === type).length;
 
 async function consuming(sim: Simulation, options: BrokerOptions, partitions?: number) {
-  const cluster = await sim.startCluster({ generation: "0.19", brokers: 3, ...options });
+  const cluster = await sim.startCluster({ brokers: 3, ...options });
   await cluster.createTopic(topic, partitions ? { partitions } : {});
   const app = sim.spawn();
   const danube = app.connect();
@@ -63,7 +63,7 @@ describe("a hung broker", () => {
     expect(orders.status().partitions.filter(({ url }) => !url || url === cluster.urls[0])).toEqual([]);
   });
 
-  scenario.slow.each(["0.15", "0.19"])(
+  scenario.slow.each(["0.15", "0.23"])(
     "does not keep a standby from taking over (Danube %s)",
     async (sim, generation) => {
       const cluster = await sim.startCluster({ generation, brokers: 3, failoverMs: 30_000 });
@@ -127,7 +127,7 @@ describe("a working broker keeps its consumer, without a warning,", () => {
 });
 
 scenario("a dead broker is reported without advice to rewrite its address", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.19", brokers: 3, failoverMs: foreverMs });
+  const cluster = await sim.startCluster({ brokers: 3, failoverMs: foreverMs });
   await cluster.createTopic(topic);
   await cluster.moveTopic(topic, 1);
   const app = sim.spawn();
@@ -152,7 +152,7 @@ scenario.slow("an added partition that cannot be opened is reported until it ope
 });
 
 scenario.slow.each(["kill", "suspend"] as const)("a requester blames its reply broker (%s)", async (sim, fault) => {
-  const cluster = await sim.startCluster({ generation: "0.19", brokers: 3, failoverMs: 40_000 });
+  const cluster = await sim.startCluster({ brokers: 3, failoverMs: 40_000 });
   for (const [owner, name] of [topic, "/default/_replies"].entries()) {
     await cluster.createTopic(name);
     await cluster.moveTopic(name, owner);

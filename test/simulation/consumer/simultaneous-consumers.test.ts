@@ -28,4 +28,4 @@ const title = "two shared consumers that join simultaneously handle each message
 
 scenario(`${title} on Danube 0.15`, (sim) => expectNoDuplicates(sim, "0.15"));
 
-scenario(`${title} on Danube 0.19`, (sim) => expectNoDuplicates(sim, "0.19"));
+scenario(`${title} on Danube 0.23`, (sim) => expectNoDuplicates(sim, "0.23"));

@@ -47,7 +47,7 @@ async function start(sim: Simulation, generation: BrokerGeneration, hasPermissio
   return { cluster, standby, active, takeoverMs };
 }
 
-describe.each(["0.17", "0.19"] as const)("Danube %s", (generation) => {
+describe.each(["0.17", "0.23"] as const)("Danube %s", (generation) => {
   scenario.each([0, 1_250, 60_000])(
     "a standby that has waited for %i ms takes over 3 to 6 s after the active consumer dies",
     async (sim, waitedMs) => {
@@ -74,7 +74,7 @@ describe("without the ManageTopic permission", () => {
   scenario.each([0, 20_000, 100_000, 330_000])(
     "a standby that has waited for %i ms takes over within 90 s",
     async (sim, waitedMs) => {
-      const { takeoverMs } = await start(sim, "0.19", false);
+      const { takeoverMs } = await start(sim, "0.23", false);
       await sim.sleep(waitedMs);
       expect(await takeoverMs()).toBeLessThanOrEqual(90_000);
     },
@@ -83,7 +83,7 @@ describe("without the ManageTopic permission", () => {
   scenario.slow.each([20_000, 100_000, 300_000])(
     "a standby takes over within six minutes from a handler that has run for %i ms",
     async (sim, handlerMs) => {
-      const { cluster, active, takeoverMs } = await start(sim, "0.19", false, 3_600_000);
+      const { cluster, active, takeoverMs } = await start(sim, "0.23", false, 3_600_000);
       await cluster.publish(topic, "slow");
       await sim.sleep(handlerMs);
       expect(active.started).toHaveLength(1);
@@ -92,7 +92,7 @@ describe("without the ManageTopic permission", () => {
   );
 });
 
-describe.each(["0.15", "0.17", "0.19"] as const)("a rolling update on Danube %s", (generation) => {
+describe.each(["0.15", "0.17", "0.23"] as const)("a rolling update on Danube %s", (generation) => {
   scenario.slow.each([0, 5_000])(
     "both processes handle at most 10 messages per partition if they overlap for %i ms",
     async (sim, overlapMs) => {
@@ -118,7 +118,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("a rolling update on Danube %s"
   );
 });
 
-describe.each(["0.15", "0.17", "0.19"] as const)("with the bugs of Danube %s", (generation) => {
+describe.each(["0.15", "0.17", "0.23"] as const)("with the bugs of Danube %s", (generation) => {
   scenario("a replica that yields leaves the newest message unacknowledged, like the older ones", async (sim) => {
     const cluster = await sim.startCluster({ generation, faults: ["redelivery-waits-for-publish"] });
     await cluster.createTopic(topic);
@@ -153,7 +153,7 @@ describe.each(["0.15", "0.17", "0.19"] as const)("with the bugs of Danube %s", (
   });
 });
 
-describe.each(["0.15", "0.19"] as const)("a consumer that returns after an outage on Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("a consumer that returns after an outage on Danube %s", (generation) => {
   scenario.slow("does not count the messages that a standby has handled as missed", async (sim) => {
     const { cluster, standby, active } = await start(sim, generation, true);
     const publish = async (count: number) => {
@@ -181,7 +181,7 @@ describe.each(["0.15", "0.19"] as const)("a consumer that returns after an outag
 });
 
 scenario.slow("run() keeps the order of a partition that it loses and gets back", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.19" });
+  const cluster = await sim.startCluster();
   await cluster.createTopic(topic, { partitions: 2 });
   const billing = { topic, subscription: "billing", type: "exclusive" } as const;
   const app = sim.spawn();

@@ -19,8 +19,8 @@ scenario.each(["reliable", "non-reliable"])("a healthy consumer of a %s topic ne
 });
 
 scenario.each([
-  ["0.19", true, 1_000],
-  ["0.19", false, 26_000],
+  ["0.23", true, 1_000],
+  ["0.23", false, 26_000],
   ["0.15", true, 1_000],
   ["0.15", false, 26_000],
 ])(

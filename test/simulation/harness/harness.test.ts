@@ -5,7 +5,7 @@ import { type Simulation, simulate } from "./simulation.ts";
 const topic = "/default/orders";
 
 async function producerOn(sim: Simulation, link = {}) {
-  const cluster = await sim.startCluster({ generation: "0.19" });
+  const cluster = await sim.startCluster();
   await cluster.createTopic(topic);
   const app = sim.spawn(link);
   const { send } = await app.connect().createProducer({ topic });

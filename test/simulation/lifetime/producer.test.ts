@@ -85,7 +85,7 @@ const producers: Program[] = [
   { name: "transports that ignore aborts, with a slow token", ignoresAborts: true, slowToken: true, run: publish() },
 ];
 
-const registry = { existingTopic, cluster: { generation: "0.19" }, run: useRegistry } as const;
+const registry = { existingTopic, cluster: { generation: "0.23" }, run: useRegistry } as const;
 const others: Program[] = [
   { ...registry, name: "the default options" },
   { ...registry, name: "a slow token provider", slowToken: true },

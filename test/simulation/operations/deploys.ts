@@ -149,7 +149,7 @@ async function play(service: Service, deploy: Deploy): Promise<void> {
     }
   }
   await sim.sleep(2_000);
-  if (cell.type === "shared" && (deploy.runsOnce || cell.generation === "0.19")) {
+  if (cell.type === "shared" && (deploy.runsOnce || cell.generation === "0.23")) {
     const repeated = service.jobs.filter(({ ms, startedIn }) => ms >= 1_000 && startedIn.length > 1);
     expect(
       repeated.map(({ number }) => number),

@@ -13,7 +13,7 @@ export interface Cell {
   readonly replicas: number;
   readonly type: "shared" | "exclusive";
   readonly hasAdmin: boolean;
-  readonly generation: "0.15" | "0.19";
+  readonly generation: "0.15" | "0.23";
 }
 
 export interface RoutineEvent {

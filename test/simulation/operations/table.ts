@@ -13,7 +13,7 @@ export const allCells: Cell[] = crossProduct<Cell>({
   replicas: [1, 3, 6],
   type: ["shared", "exclusive"],
   hasAdmin: [false, true],
-  generation: ["0.15", "0.19"],
+  generation: ["0.15", "0.23"],
 });
 
 /** The configuration in which most events do the most harm. */

@@ -31,7 +31,7 @@ async function start(sim: Simulation, options: Partial<ProducerOptions> = {}, br
 }
 
 describe("after a failover", () => {
-  scenario.each(["0.15", "0.19"])(
+  scenario.each(["0.15", "0.23"])(
     "a consumer of a non-reliable topic misses nothing (Danube %s)",
     async (sim, generation) => {
       const { cluster, send, owner } = await start(sim, {}, { generation });

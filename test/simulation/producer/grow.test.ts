@@ -8,7 +8,7 @@ const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 const subscriptions = [{ name: "billing" }];
 const grown = { topic, partitions: 4, grow: true };
-const generations = ["0.15", "0.17", "0.19"] as const;
+const generations = ["0.15", "0.17", "0.23"] as const;
 
 const namesIn = (cluster: SimulatedCluster) => cluster.topics().map((info) => info.topic);
 
@@ -62,8 +62,8 @@ describe("a retry completes an interrupted growth", () => {
   scenario.slow.each([
     ["0.15", "Subscribe"],
     ["0.17", "ListSubscriptions"],
-    ["0.19", "SeekSubscription"],
-    ["0.19", "SetSubscriptionFailurePolicy"],
+    ["0.23", "SeekSubscription"],
+    ["0.23", "SetSubscriptionFailurePolicy"],
   ])("Danube %s, after %s has timed out", async (sim, generation, rpc) => {
     const { cluster, danube, admin } = await setUp(sim, { generation, brokers: 3 });
     await cluster.createTopic(topic, { partitions: 2 });

@@ -113,7 +113,7 @@ const imports: Record<string, Import> = {
 
 scenario.each(Object.keys(imports))("ready() prevents timeouts with %s", async (sim, name) => {
   const { link, producer: options, client, row, disturb, minRate } = imports[name] as Import;
-  await sim.startCluster({ generation: "0.19" });
+  await sim.startCluster();
   const app = sim.spawn(link);
   const { ready, send, flush } = await app.connect(client).createProducer({ topic, ...options });
   const durationMs = 3 * (options.sendTimeoutMs ?? 60_000);
@@ -145,7 +145,7 @@ scenario.each([
 ])(
   "ready() keeps several keys of a sorted import in flight: %j",
   async (sim, { bytes, rows, minRatio, ...options }) => {
-    await sim.startCluster({ generation: "0.19" });
+    await sim.startCluster();
     const danube = sim.spawn({ rttMs: 100 }).connect();
 
     async function durationOf(awaitsReady: boolean): Promise<number> {
@@ -172,7 +172,7 @@ scenario.each([
 ])(
   "ready() keeps the queue of an unsorted import short enough for a shutdown: %j",
   async (sim, { options, keys, link }) => {
-    await sim.startCluster({ generation: "0.19" });
+    await sim.startCluster();
     const danube = sim.spawn({ rttMs: 50, ...link }).connect();
     const { ready, send } = await danube.createProducer({ topic, ...options });
     const errors: unknown[] = [];
@@ -186,7 +186,7 @@ scenario.each([
 );
 
 scenario("ready() does not take one busy key for a sorted import", async (sim) => {
-  await sim.startCluster({ generation: "0.19" });
+  await sim.startCluster();
   const danube = sim.spawn({ rttMs: 25 }).connect();
   const { ready, send } = await danube.createProducer({ topic, partitions: 3 });
   const errors: unknown[] = [];
@@ -199,7 +199,7 @@ scenario("ready() does not take one busy key for a sorted import", async (sim) =
 });
 
 scenario("writable() takes rows no faster than a distant broker accepts them", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.19" });
+  const cluster = await sim.startCluster();
   const danube = sim.spawn({ rttMs: 400 }).connect();
   const producer = await danube.createProducer({ topic, ...none, maxInFlight: 64 });
   const writer = producer.writable().getWriter();

@@ -325,7 +325,7 @@ scenario("a rejected creation fails the waiting sends, and the next send tries a
 scenario.slow.each([
   ["0.15", undefined],
   ["0.15", 2],
-  ["0.19", 2],
+  ["0.23", 2],
 ])(
   "a send that times out at any step leaves no half-created topic (Danube %s, partitions: %s)",
   async (sim, generation, partitions) => {

@@ -134,7 +134,7 @@ describe("a broker that may have reloaded the topic gets no exclusive consumer",
 
   scenario.each<[string, BrokerOptions]>([
     ["a cluster of one broker", { generation: "0.15", mode: "cluster" }],
-    ["a standalone Danube 0.19 without ManageTopic", { generation: "0.19" }],
+    ["a standalone Danube 0.23 without ManageTopic", { generation: "0.23" }],
   ])("%s", async (sim, _, broker) => {
     const { cluster, danube } = await existingTopic(sim, undefined, { ...broker, brokers: 1 });
     await (await danube.subscribe(consumer)).close();

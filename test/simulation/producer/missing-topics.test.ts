@@ -61,7 +61,7 @@ describe("a topic that goes missing", () => {
     brokerOptions: [
       { generation: "0.15", brokers: 1 },
       { generation: "0.15", brokers: 3 },
-      { generation: "0.19", brokers: 3 },
+      { generation: "0.23", brokers: 3 },
     ] as BrokerOptions[],
     event: ["deletion", "empty broker", "recreation"],
     kind: Object.keys(producers) as (keyof typeof producers)[],
@@ -112,7 +112,7 @@ describe("a topic that goes missing", () => {
   });
 });
 
-describe.each(["0.15", "0.19"] as const)("a deleted topic on Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("a deleted topic on Danube %s", (generation) => {
   async function deleteUnder(sim: Simulation, settings: ProducerOptions = options, brokerOptions?: BrokerOptions) {
     const fixture = await setUp(sim, { generation, brokers: 3, ...brokerOptions });
     await fixture.cluster.createTopic(topic, { dispatch: "reliable", partitions: 3 });

@@ -13,7 +13,7 @@ async function durationOf(sim: Simulation, operation: Promise<unknown>): Promise
   return sim.now() - startedAt;
 }
 
-describe.each(["0.15", "0.19"] as const)("a first deploy on Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("a first deploy on Danube %s", (generation) => {
   const starts = pairwise({ partitions: [undefined, 3], lateMs: [30, 200, 760], seed: [0, 1, 2] });
 
   scenario.slow.each(starts)("delivers every message: %j", async (sim, { partitions, lateMs, seed }) => {
@@ -136,7 +136,7 @@ describe("the wait for a new topic", () => {
   });
 });
 
-describe.each(["0.15", "0.19"] as const)("a consumer that creates its topic on Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("a consumer that creates its topic on Danube %s", (generation) => {
   scenario.each([undefined, 3])("receives before the topic has settled (partitions: %s)", async (sim, partitions) => {
     const { app, danube } = await setUp(sim, { generation, brokers: 3 });
     const create = { dispatch: "non-reliable", partitions } as const;
@@ -187,7 +187,7 @@ describe("a client's second producer", () => {
     { brokers: 3, lateMs: 1_400, exists: false },
     { brokers: 3, lateMs: 700, exists: true },
   ])("waits for the subscriptions of the first: %j", async (sim, { brokers, lateMs, exists }) => {
-    const { cluster, danube } = await setUp(sim, { brokers, generation: exists ? "0.19" : "0.15" });
+    const { cluster, danube } = await setUp(sim, { brokers, generation: exists ? "0.23" : "0.15" });
     if (exists) {
       await cluster.createTopic(topic, { dispatch: "reliable" });
     }

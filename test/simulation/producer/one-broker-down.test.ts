@@ -18,7 +18,7 @@ const outcomeOf = (call: Promise<unknown>) =>
   );
 
 /** Puts partition `i` on broker `i % 3`. */
-async function start(sim: Simulation, generation: "0.15" | "0.19", partitions = 3) {
+async function start(sim: Simulation, generation: "0.15" | "0.23", partitions = 3) {
   const fixture = await setUp(sim, { generation, brokers: 3, failoverMs });
   await fixture.cluster.createTopic(topic, { partitions });
   for (let i = 0; i < partitions; i++) {
@@ -46,7 +46,7 @@ function startIsolate(sim: Simulation, urls: string[], api: string, partitions?:
 const sendToAll = (send: (payload: string, options: { key: string }) => Promise<unknown>) =>
   Promise.all(["0", "1", "2"].map((key) => outcomeOf(send("order", { key }))));
 
-describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
   scenario.each([
     ["lazyProducer", 3, "warm"],
     ["lazyProducer", 3, "new"],
@@ -137,7 +137,7 @@ scenario.slow("a function whose owners are all down starts when the first one re
 });
 
 scenario.slow("a Worker keeps its producer through an outage, although the topic was once missing", async (sim) => {
-  const { cluster, admin } = await start(sim, "0.19");
+  const { cluster, admin } = await start(sim, "0.23");
   const worker = sim.startWorker();
   const { send } = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), {
     ...options,
@@ -201,7 +201,7 @@ scenario.slow("a postponed partition is not recovering while no message needs it
 });
 
 scenario.slow("a Durable Object's send does not wait for the backoff of an earlier one", async (sim) => {
-  const { cluster } = await start(sim, "0.19");
+  const { cluster } = await start(sim, "0.23");
   const worker = sim.startWorker();
   const { send } = worker.modules.lazyProducer(
     worker.connect({ brokers: cluster.urls, backoff: () => 2_500 }),
@@ -245,7 +245,7 @@ scenario.slow("a lazy producer needs a partition whose unreachable owner is not 
 });
 
 scenario.slow("a Worker follows a move although its timeout is too short for a registration", async (sim) => {
-  const { cluster } = await start(sim, "0.19");
+  const { cluster } = await start(sim, "0.23");
   const publish = startIsolate(sim, cluster.urls, "lazyProducer", 3, 400);
   await publish(20_000);
   await cluster.moveTopic(partitionName(1), 2);
@@ -258,7 +258,7 @@ scenario.slow("a Worker follows a move although its timeout is too short for a r
 
 describe("a Worker whose timeout is too short for a registration", () => {
   async function startDistant(sim: Simulation, api = "createProducer") {
-    const { cluster } = await start(sim, "0.19", 6);
+    const { cluster } = await start(sim, "0.23", 6);
     const publish = startIsolate(sim, cluster.urls, api, 6, 150);
     await publish(20_000);
     async function publishEach(keys: string[]): Promise<string[]> {
@@ -307,7 +307,7 @@ describe("a Worker whose timeout is too short for a registration", () => {
 });
 
 scenario.slow("a Worker notices that its topic was recreated with fewer partitions", async (sim) => {
-  const { cluster, admin } = await start(sim, "0.19");
+  const { cluster, admin } = await start(sim, "0.23");
   const worker = sim.startWorker();
   const lazy = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic, create: false });
   const publish = () => outcomeOf(worker.request(() => lazy.send("order")));
@@ -323,7 +323,7 @@ scenario.slow("a Worker notices that its topic was recreated with fewer partitio
 });
 
 scenario.slow("a running requester reaches the other partitions", async (sim) => {
-  const { cluster, danube } = await start(sim, "0.19");
+  const { cluster, danube } = await start(sim, "0.23");
   await cluster.createTopic("/default/_replies");
   await cluster.moveTopic("/default/_replies", 0);
   const service = await sim.spawn().connect().subscribe({ topic, subscription: "service" });
@@ -337,7 +337,7 @@ scenario.slow("a running requester reaches the other partitions", async (sim) =>
 });
 
 scenario.slow("a running NestJS client emits to the other partitions", async (sim) => {
-  const { cluster, app } = await start(sim, "0.19");
+  const { cluster, app } = await start(sim, "0.23");
   const { DanubeClient } = await app.modules.importNest();
   const client = new DanubeClient({ brokers: cluster.urls, onEvent() {}, sendTimeoutMs: 3_000 });
   const emitAll = () => Promise.all([0, 1, 2].map(() => outcomeOf(lastValueFrom(client.emit(topic, "order")))));
@@ -349,7 +349,7 @@ scenario.slow("a running NestJS client emits to the other partitions", async (si
 });
 
 scenario.slow("a running consumer dead-letters to the other partitions", async (sim) => {
-  const { cluster, danube } = await start(sim, "0.19");
+  const { cluster, danube } = await start(sim, "0.23");
   const source = "/default/jobs";
   await cluster.createTopic(source);
   await cluster.moveTopic(source, 0);

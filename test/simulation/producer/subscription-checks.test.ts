@@ -15,7 +15,7 @@ const starts = 40;
 const oldFaults: BrokerFault[] = ["new-subscription-waits-for-publish", "blocked-subscription-locks-topic"];
 
 /** Starts a consumer at the end of a non-empty topic, which blocks its subscription on Danube 0.17 and earlier. */
-async function blocked(sim: Simulation, generation: "0.15" | "0.17" | "0.19", partitions?: number) {
+async function blocked(sim: Simulation, generation: "0.15" | "0.17" | "0.23", partitions?: number) {
   const fixture = await setUp(sim, { generation, faults: generation === "0.15" ? oldFaults : generation, brokers: 3 });
   await fixture.cluster.createTopic(topic, { partitions });
   const { send } = await fixture.danube.createProducer({ topic });
@@ -51,7 +51,7 @@ scenario.slow.each([
   ["0.15", "with admin"],
   ["0.17", "with ManageTopic"],
   ["0.17", "without ManageTopic"],
-  ["0.19", "with ManageTopic"],
+  ["0.23", "with ManageTopic"],
 ])("an idle partition blocks neither producers nor consumers (Danube %s, %s)", async (sim, generation, access) => {
   const { cluster, danube, orders } = await blocked(sim, generation, 2);
   if (access === "without ManageTopic") {
@@ -139,7 +139,7 @@ scenario("a producer creates the subscription itself if a concurrent producer fa
 });
 
 scenario("the query survives a new connection through a distant proxy, with a short timeout", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.19", proxy: true });
+  const { cluster, danube } = await setUp(sim, { generation: "0.23", proxy: true });
   await cluster.createTopic(topic, { partitions: 3 });
   await danube.subscribe(billing);
   const distant = sim.spawn({ rttMs: 300 }).connect();

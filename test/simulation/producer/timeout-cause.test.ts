@@ -108,7 +108,7 @@ scenario.each([
   ["lasts", 60_000],
   ["has ended", 11_000],
 ])("reports an outage that took most of the time and %s", async (sim, _, outageMs) => {
-  const cluster = await sim.startCluster({ generation: "0.19" });
+  const cluster = await sim.startCluster();
   await cluster.createTopic(topic);
   const producer = await sim.spawn({ rttMs: 200 }).connect().createProducer({ topic, sendTimeoutMs: 20_000 });
   await cluster.kill(0);

@@ -5,7 +5,7 @@ import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 
-describe.each(["0.15", "0.19"] as const)("a call that is creating a topic (Danube %s)", (generation) => {
+describe.each(["0.15", "0.23"] as const)("a call that is creating a topic (Danube %s)", (generation) => {
   scenario.each([
     ["an abort", "CANCELED"],
     ["close()", "CLOSED"],

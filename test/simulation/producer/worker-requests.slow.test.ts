@@ -16,7 +16,7 @@ const callers = ["waits", "times out", "aborts by signal", "ends its request"] a
 
 const producers = [
   { api: "lazyProducer", generation: "0.15", partitions: undefined },
-  { api: "lazyProducer", generation: "0.19", partitions: 3 },
+  { api: "lazyProducer", generation: "0.23", partitions: 3 },
   { api: "createProducer", generation: "0.15", partitions: undefined },
   { api: "createProducer", generation: "0.15", partitions: 3 },
 ] as const;
@@ -89,7 +89,7 @@ describe.each(producers)("$api on Danube $generation, partitions: $partitions", 
   });
 });
 
-scenario.each(["0.15", "0.19"])("cold requests create a subscription once (Danube %s)", async (sim, generation) => {
+scenario.each(["0.15", "0.23"])("cold requests create a subscription once (Danube %s)", async (sim, generation) => {
   const { cluster, danube } = await setUp(sim, { ...clusterOptions, generation });
   const worker = sim.startWorker({ rttMs: 20 });
   const { send } = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic, subscriptions });

@@ -6,8 +6,8 @@ const topic = "/default/orders";
 const worker = { topic, subscription: "worker", type: "exclusive", create: { dispatch: "reliable" } } as const;
 
 scenario.slow.each([
-  ["0.15", "0.19"],
-  ["0.19", "0.15"],
+  ["0.15", "0.23"],
+  ["0.23", "0.15"],
 ] as const)("long jobs keep their leases after a change from %s to %s", async (sim, before, after) => {
   const { app, cluster, danube } = await setUp(sim, { generation: before });
   const { run, status } = await danube.subscribe(worker);
@@ -25,7 +25,7 @@ scenario.slow.each([
 
 scenario("a client fetches another token for a broker that rejects the cached one", async (sim) => {
   let token = "first";
-  const cluster = await sim.startCluster({ generation: "0.19", tokens: [token] });
+  const cluster = await sim.startCluster({ tokens: [token] });
   const { send } = await sim
     .spawn()
     .connect({ token: () => token })

@@ -11,9 +11,9 @@ const worker = { topic, subscription: "worker", create };
 
 describe.each([
   ["0.15", "broker"],
-  ["0.19", "broker"],
+  ["0.23", "broker"],
   ["0.15", "topic"],
-  ["0.19", "topic"],
+  ["0.23", "topic"],
 ] as const)("on %s, after the %s was replaced", (generation, replaced) => {
   /** An operator's process does this, so that the application learns of it only from the broker. */
   async function replace(sim: Simulation, fixture: Fixture, name = topic, settings: object = create) {

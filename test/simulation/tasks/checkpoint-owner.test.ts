@@ -28,7 +28,7 @@ async function nextCheckpoint(subscription: Subscription): Promise<string> {
 }
 
 /** `render` has dead-lettered a document after a checkpoint, and `index` has handled it. */
-async function withDeadLetter(sim: Simulation, generation: "0.15" | "0.19" = "0.19") {
+async function withDeadLetter(sim: Simulation, generation: "0.15" | "0.23" = "0.23") {
   const fixture = await setUp(sim, { generation });
   const { danube, admin } = fixture;
   const { send } = await danube.createProducer({ topic, dispatch: "reliable", partitions: 2 });
@@ -51,8 +51,8 @@ async function withDeadLetter(sim: Simulation, generation: "0.15" | "0.19" = "0.
 
 scenario.each([
   ["republish", "0.15"],
-  ["republish", "0.19"],
-  ["replay", "0.19"],
+  ["republish", "0.23"],
+  ["replay", "0.23"],
 ])("only the writer resumes from a dead letter's checkpoint (%s, Danube %s)", async (sim, mode, generation) => {
   const fixture = await withDeadLetter(sim, generation);
   await fixture[mode]();

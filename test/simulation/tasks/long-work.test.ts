@@ -10,7 +10,7 @@ const workers = { topic, subscription: "workers", create: { dispatch: "reliable"
 const held = (jobs: Subscription) =>
   new Promise<[Message, HandlerContext]>((resolve) => jobs.run((...args) => new Promise(() => resolve(args))));
 
-describe.each(["0.15", "0.17", "0.19"] as const)("Danube %s", (generation) => {
+describe.each(["0.15", "0.17", "0.23"] as const)("Danube %s", (generation) => {
   scenario("passes the latest checkpoint to a retried job", async (sim) => {
     const { danube, cluster } = await setUp(sim, { generation });
     const jobs = await danube.subscribe(workers);
@@ -116,8 +116,8 @@ scenario("tolerates a small producer clock skew when checking deadlines", async 
 
 scenario.slow.each([
   ["0.17", "exclusive"],
-  ["0.19", "shared"],
-  ["0.19", "key-shared"],
+  ["0.23", "shared"],
+  ["0.23", "key-shared"],
 ])("cancels only the given task and its children (Danube %s, %s)", async (sim, generation, type) => {
   const { app, danube, cluster } = await setUp(sim, { generation, brokers: 3 });
   const steps = await danube.createProducer({

@@ -10,7 +10,7 @@ const replyTopic = "/default/_replies";
 const timeoutMs = 3_000;
 const stallBugs = ["resumed-subscription-stops", "sixth-delivery-stops-subscription"];
 
-async function start(sim: Simulation, generation: "0.15" | "0.19", replyPartitions?: number, stalls = stallBugs) {
+async function start(sim: Simulation, generation: "0.15" | "0.23", replyPartitions?: number, stalls = stallBugs) {
   const faults = allBugsOf(generation).filter((bug) => stalls.includes(bug));
   const fixture = await setUp(sim, { generation, brokers: 3, faults });
   const { cluster, app, danube } = fixture;
@@ -42,7 +42,7 @@ async function start(sim: Simulation, generation: "0.15" | "0.19", replyPartitio
   return { ...fixture, requester, burst, move, timeOut, subscriptionName };
 }
 
-describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
   scenario.each([
     ["timeoutMs", undefined],
     ["signal", undefined],
@@ -96,7 +96,7 @@ scenario.slow("a named subscription that is replaced needlessly has no backlog f
 });
 
 scenario.slow("a needless replacement delays no request", async (sim) => {
-  const { move } = await start(sim, "0.19");
+  const { move } = await start(sim, "0.23");
   const app = sim.spawn({ rttMs: 150 });
   const { request } = await app.connect().createRequester({ topic });
   await move(1);
@@ -109,7 +109,7 @@ scenario.slow("a needless replacement delays no request", async (sim) => {
 });
 
 scenario.slow("a request that is sent during a needless replacement gets its reply from the old one", async (sim) => {
-  const { cluster, move } = await start(sim, "0.19");
+  const { cluster, move } = await start(sim, "0.23");
   const { request } = await sim.spawn({ rttMs: 150 }).connect().createRequester({ topic });
   await move(1);
   cluster.fault({ rpc: "Subscribe", delayMs: 1_000, times: 1 });

@@ -7,7 +7,7 @@ import { scenario } from "../harness/scenario.ts";
 const [topic, replies] = ["/default/prices", "/default/_replies"];
 const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
 
-scenario.slow.each(["0.15", "0.17", "0.19"])(
+scenario.slow.each(["0.15", "0.17", "0.23"])(
   "limits a burst to 200 in-flight requests (Danube %s)",
   async (sim, generation) => {
     const { danube, cluster, admin } = await setUp(sim, {

@@ -9,7 +9,7 @@
 //   --seed N           seed of the first round, incremented per round (default: random); a failed round prints its seed
 //   --transport NAME   socket, node or fetch (default: the client's default); fetch requires embedded brokers
 //   --tls              connect to the embedded brokers over TLS (not with fetch)
-//   --generation V     Danube version that the embedded brokers emulate (default: 0.15)
+//   --generation V     Danube version that the embedded brokers emulate (default: 0.23)
 //   --log              print the log of every round, not only of failed ones
 //
 // By default, runs against three embedded brokers in this process. On real brokers, loss or reordering is excused only
@@ -41,7 +41,7 @@ const { values } = parseArgs({
     seed: { type: "string", default: String(Math.floor(Math.random() * 1e9)) },
     transport: { type: "string" },
     pids: { type: "string" },
-    generation: { type: "string", default: "0.15" },
+    generation: { type: "string", default: "0.23" },
     tls: { type: "boolean", default: false },
     log: { type: "boolean", default: false },
   },

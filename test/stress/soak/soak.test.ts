@@ -5,8 +5,8 @@ import { runOn } from "../../../scripts/runtimes.ts";
 // npx node test/stress/soak/main.ts --seconds 1800
 test.concurrent.each([
   "--transport socket --tls --generation 0.15 --seed 100",
-  "--transport node --tls --generation 0.19 --seed 463609829",
-  "--transport fetch --generation 0.19 --seed 300",
+  "--transport node --tls --generation 0.23 --seed 463609829",
+  "--transport fetch --generation 0.23 --seed 300",
 ])("accounts for every message during random failures with %s", async (options) => {
   const args = ["test/stress/soak/main.ts", "--seconds", "20", ...options.split(" ")];
   const { code, output } = await runOn("node", args, { timeoutMs: 300_000 });

@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os";
 import type { ProvidedContext } from "vitest";
 import type { TestUserConfig } from "vitest/node";
 import { type Runtime, runtimes } from "../../../scripts/runtimes.ts";
-import { type BrokerGeneration, generations } from "../../../src/testing/versions/generations.ts";
+import type { BrokerGeneration } from "../../../src/testing/versions/generations.ts";
 import type { Entry, HostName } from "../../runtimes/contract-edge/hosts.ts";
 import { realBrokers } from "../real-brokers.ts";
 import { mayHaveTags } from "./tagged-files.ts";
@@ -103,61 +103,45 @@ const taggedUnitFiles = globSync("test/unit/**/*.test.ts")
   .filter((file) => mayHaveTags(readFileSync(file, "utf8")))
   .map((file) => file.replaceAll("\\", "/"));
 
-/** On real brokers, `--generation` states which version they are. */
-function onRealBrokers(runs: Run[]): Run[] {
-  return generations.flatMap((generation) =>
-    runs.map(({ run }) => ({
-      run: { ...run, generation },
-      ...(generation === "0.15" ? { tier: "quick" } : { onlyWith: "generation" }),
-    })),
-  );
-}
+/** Real brokers run the current release. */
+const onRealBrokers = (runs: Run[]): Run[] =>
+  runs.map(({ run }) => ({ run: { ...run, generation: "0.23" }, tier: "quick" }));
 
-/** One run per runtime. A runtime without a tier runs only if `--generation` selects it. */
-const tieredRuns = (run: Parameters, tiers: { [runtime in Runtime]?: Run["tier"] }): Run[] =>
-  runtimes.map((runtime) => {
-    const tier = tiers[runtime];
-    return { run: { runtime, ...run }, ...(tier ? { tier } : { onlyWith: "generation" }) };
-  });
+const cluster = { generation: "0.23", brokers: 3 } as const;
+const standalone = { generation: "0.23", brokers: 1 } as const;
 
 // The runtime affects the transport, not the protocol. These runs and the proxied ones therefore cover every pair of
-// runtime, transport and version (0.15 or 0.19), but not every triple. The other configurations run on Node.
+// runtime and transport on a cluster, and a standalone broker only on Node.
 const contractRuns: Run[] = [
-  ...tieredRuns({ generation: "0.19", brokers: 3 }, { node: "quick", bun: "extended" }),
-  ...tieredRuns({ generation: "0.15", brokers: 3 }, { node: "exhaustive", deno: "extended" }),
-  { run: { runtime: "deno", generation: "0.19", brokers: 3, transport: "node", share: [0, 3] } },
-  { run: { runtime: "bun", generation: "0.15", brokers: 3, transport: "node", share: [1, 3] } },
-  { run: { runtime: "node", generation: "0.15", brokers: 3, transport: "node" }, tier: "exhaustive" },
-  { run: { runtime: "node", generation: "0.19", brokers: 3, transport: "node" }, onlyWith: "generation" },
-  { run: { runtime: "bun", generation: "0.19", brokers: 3, transport: "node" }, onlyWith: "generation" },
-  { run: { runtime: "deno", generation: "0.15", brokers: 3, transport: "node" }, onlyWith: "generation" },
-  ...tieredRuns({ generation: "0.19", brokers: 1, telemetry: "otel" }, { node: "extended" }),
-  ...(["0.17", "0.15"] as const).flatMap((generation) => tieredRuns({ generation, brokers: 1 }, { node: "extended" })),
-  ...(["0.7", "0.6", "0.5", "0.4"] as const).flatMap((generation) =>
-    tieredRuns({ generation, brokers: 3 }, { node: "extended" }),
+  ...runtimes.map(
+    (runtime): Run => ({ run: { runtime, ...cluster }, tier: runtime === "node" ? "quick" : "extended" }),
   ),
+  { run: { runtime: "deno", ...cluster, transport: "node", share: [0, 3] } },
+  { run: { runtime: "bun", ...cluster, transport: "node", share: [1, 3] } },
+  { run: { runtime: "node", ...cluster, transport: "node" }, tier: "exhaustive" },
+  ...onNodeByDefault(standalone),
+  ...onNodeByDefault({ ...standalone, telemetry: "otel" }),
 ];
 
-const cluster = { generation: "0.15", brokers: 3 } as const;
 const overGrpcWeb = { ...cluster, transport: "fetch", proxy: "envoy-grpc-web" } as const;
 
 const proxiedContractRuns: Run[] = [
   // The built-in HTTP/2 implementation is the same on every runtime, and the contract suite covers their sockets.
   ...onNodeByDefault({ ...cluster, proxy: "envoy" }),
   ...(["nghttpx", "caddy", "nginx", "haproxy"] as const).flatMap((proxy, index) =>
-    onNodeByDefault({ generation: "0.15", brokers: 1, proxy, share: [index % 2, 2] }),
+    onNodeByDefault({ ...standalone, proxy, share: [index % 2, 2] }),
   ),
   { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy", share: [2, 3] } } satisfies Run,
   ...runtimes.map((runtime, index): Run => ({ run: { runtime, ...overGrpcWeb, share: [index, runtimes.length] } })),
 ].map((run) => ({ ...run, include: ["test/contract/*.test.ts"] }));
 
 const edgeRuns: Run[] = [
-  { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb, generation: "0.19", share: [0, 2] } },
+  { run: { host: "edge-runtime", entry: "full", ...overGrpcWeb, share: [0, 2] } },
   { run: { host: "edge-runtime", entry: "small", ...overGrpcWeb, share: [1, 2] } },
   { run: { host: "workerd", entry: "full", ...overGrpcWeb, share: [1, 2] } },
   { run: { host: "workerd", entry: "full", ...cluster }, tier: "exhaustive" },
   { run: { host: "workerd", entry: "small", ...cluster } },
-  { run: { host: "miniflare", entry: "full", generation: "0.19", brokers: 1 } },
+  { run: { host: "miniflare", entry: "full", ...standalone } },
 ];
 const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map((host) => ({
   run: { host, entry: "full" },

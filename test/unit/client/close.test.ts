@@ -2,7 +2,7 @@ import { afterAll, expect, test } from "vitest";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-const broker = await startBroker({ generation: "0.19" });
+const broker = await startBroker();
 afterAll(broker.close);
 
 test("close() with invalid options leaves the client usable", async () => {

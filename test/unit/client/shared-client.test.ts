@@ -95,7 +95,7 @@ test.each([
   ["an intent", { create: { intent: "task_queue" } }],
 ] as const)("makes one RPC per request for a cached producer with %s", async (_, options) => {
   const calls: string[] = [];
-  const { danube } = keep(await start({ generation: "0.19" }), {
+  const { danube } = keep(await start({ generation: "0.23" }), {
     interceptors: [(next) => (request) => next(request).finally(() => calls.push(request.method.name))],
   });
   await (await danube.createProducer({ topic, ...options })).send("first");
@@ -106,7 +106,7 @@ test.each([
 });
 
 test('does not reuse a cached producer if the "subscriptions" option differs', async () => {
-  const { danube } = keep(await start({ generation: "0.19" }));
+  const { danube } = keep(await start({ generation: "0.23" }));
   await danube.createProducer({ topic, dispatch: "reliable" });
   serving = "b";
   await (await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] })).send("kept");
@@ -117,7 +117,7 @@ test('does not reuse a cached producer if the "subscriptions" option differs', a
 });
 
 test("recreates a producer's subscriptions after the topic is deleted", async () => {
-  const broker = await start({ generation: "0.19" });
+  const broker = await start({ generation: "0.23" });
   const { danube } = keep(broker);
   const options = { topic, subscriptions: [{ name: "billing" }] };
   await danube.createProducer(options);

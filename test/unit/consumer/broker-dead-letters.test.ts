@@ -8,7 +8,7 @@ import { run } from "../../support/command.ts";
 
 test.concurrent.each([
   ["0.17", 3],
-  ["0.19", 1],
+  ["0.23", 1],
 ] as const)(
   "reads, describes and deletes per-partition dead-letter topics (Danube %s, brokers: %i)",
   { tags: "sampled", timeout: 60_000 },

@@ -4,7 +4,7 @@ import { cacheIn, connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
 test("subscribe() recreates a deleted topic that is still in the producer cache", async () => {
-  await using broker = await startBroker({ generation: "0.19" });
+  await using broker = await startBroker();
   await using admin = connectAdmin(broker.adminUrl);
   const stored = new Map<string, string>();
   const cache = cacheIn({ get: (key) => stored.get(key), put: (key, value) => stored.set(key, value) });

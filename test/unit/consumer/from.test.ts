@@ -17,7 +17,7 @@ async function filled(count: number, options?: Parameters<typeof createFixture>[
   return all;
 }
 
-describe.each(["0.17", "0.19"] as const)("Danube %s with its known bugs", { timeout: 30_000 }, (generation) => {
+describe.each(["0.17", "0.23"] as const)("Danube %s with its known bugs", { timeout: 30_000 }, (generation) => {
   const options = { generation, brokers: 3, faults: generation };
 
   test.each(["exclusive", "shared", "key-shared"] as const)(
@@ -72,7 +72,7 @@ test.each(["SeekSubscription", "Subscribe"] as const)("a failed %s call does not
   expect(await texts(await danube.subscribe(late), 2)).toEqual(numberedTexts(2));
 });
 
-test.each(["0.17", "0.19"] as const)("seeks only on newly created subscriptions (Danube %s)", async (generation) => {
+test.each(["0.17", "0.23"] as const)("seeks only on newly created subscriptions (Danube %s)", async (generation) => {
   const { danube, admin, broker } = await filled(3, { generation });
   await danube.subscribe({ topic, subscription: "team/one" });
   expect(await texts(await danube.subscribe({ ...late, subscription: "team" }), 3)).toEqual(numberedTexts(3));

@@ -5,7 +5,7 @@ const topic = "/default/news";
 const page = { topic, subscription: "page", temporary: true, create: { dispatch: "reliable", partitions: 3 } } as const;
 
 test.each([
-  ["0.19", false],
+  ["0.23", false],
   ["0.15", true],
 ] as const)("deletes a temporary subscription on close (Danube %s, admin API: %s)", async (generation, byAdmin) => {
   const { danube, admin } = await createFixture({ generation, brokers: 3 });
@@ -16,7 +16,7 @@ test.each([
 });
 
 test.each([
-  ["0.19", "ManageTopic"],
+  ["0.23", "ManageTopic"],
   ["0.15", "Danube 0.17"],
 ] as const)("on Danube %s, warns that deleting a temporary subscription requires %s", async (generation, reason) => {
   const { danube, broker } = await createFixture({ generation });
@@ -27,8 +27,8 @@ test.each([
 });
 
 test.each([
-  ["0.19", "billing", false],
-  ["0.19", "shop/billing", false],
+  ["0.23", "billing", false],
+  ["0.23", "shop/billing", false],
   ["0.15", "billing", true],
 ] as const)("keeps a pre-existing subscription (%s, %s, admin: %s)", async (generation, subscription, hasAdmin) => {
   const { danube, broker, admin } = await createFixture({ generation });

@@ -32,7 +32,7 @@ const build = publishOnlyBuild(transports, full);
 
 async function client(
   options: Partial<ConnectOptions> = {},
-  version?: "0.5" | "0.19",
+  version?: "0.5" | "0.23",
 ): Promise<{ danube: Danube; broker: EmbeddedBroker }> {
   const broker = await startBroker(version ? { generation: version, brokers: 3 } : {});
   const danube = connectWith({ brokers: broker.urls, onEvent() {}, ...options }, build);
@@ -58,7 +58,7 @@ test.each<[string, Schema<never, unknown> | undefined, unknown]>([
 });
 
 test("supports task queue options in the publish-only build", async () => {
-  const { danube, broker } = await client({}, "0.19");
+  const { danube, broker } = await client({}, "0.23");
   const { send, dispatch } = await danube.createProducer({ topic: "/default/lean", create: { intent: "task_queue" } });
   await send("job", { ttlMs: 60_000, task: "report" });
   expect(dispatch).toBe("reliable");

@@ -56,7 +56,7 @@ async function publishAndRead(broker: EmbeddedBroker, options: Partial<ProducerO
   };
 }
 
-describe.each(["0.15", "0.19"] as const)("Danube %s", (generation) => {
+describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
   // The key-shared case takes seconds and does not differ between the versions.
   test.each(generation === "0.15" ? types : types.slice(0, 3))(
     "delivers messages published before the %s consumer starts",
@@ -92,8 +92,8 @@ async function running(broker: EmbeddedBroker, name?: string) {
 test.each([
   ["0.15", undefined],
   ["0.15", "worker-1"],
-  ["0.19", undefined],
-  ["0.19", "worker-1"],
+  ["0.23", undefined],
+  ["0.23", "worker-1"],
 ] as const)("does not disrupt a running consumer on Danube %s (consumer name: %s)", async (generation, name) => {
   const broker = await start({ generation });
   const { orders, events, count } = await running(broker, name);
@@ -108,8 +108,8 @@ test.each([
 describe("an existing topic with one of two subscriptions missing", () => {
   const subscriptions = [{ name: "billing", type: "exclusive" }, { name: "mail" }] as const;
 
-  test("creates the missing subscription on Danube 0.19", async () => {
-    const broker = await start({ generation: "0.19" });
+  test("creates the missing subscription on Danube 0.23", async () => {
+    const broker = await start({ generation: "0.23" });
     const { events, count } = await running(broker);
     const { danube, warnings } = client(broker);
     await danube.createProducer({ topic, subscriptions });
@@ -117,7 +117,7 @@ describe("an existing topic with one of two subscriptions missing", () => {
     expect([warnings(), events.slice(count)]).toEqual([[], []]);
   });
 
-  test.each(["0.15", "0.19"] as const)(
+  test.each(["0.15", "0.23"] as const)(
     "creates it on Danube %s even if permission to query subscriptions is denied",
     async (generation) => {
       const broker = await start({ generation });
@@ -346,7 +346,7 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
       },
     ],
   ])("does not warn if %s", async (_, prepare) => {
-    const { warnings } = await prepare(await start({ generation: "0.19" }));
+    const { warnings } = await prepare(await start({ generation: "0.23" }));
     // Allow time for the broker to list the subscriptions.
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(warnings()).toEqual([]);
@@ -356,14 +356,14 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
 test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(next) => next] }])(
   "makes admin calls through a Connect transport with the options %o",
   async (options) => {
-    const broker = await start({ generation: "0.19" });
+    const broker = await start({ generation: "0.23" });
     await broker.createTopic(topic);
     await client(broker, options).danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
     expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing"]);
   },
 );
 
-test.each(["0.17", "0.19"] as const)(
+test.each(["0.17", "0.23"] as const)(
   "creates a missing subscription on Danube %s even if its failure policy exists",
   async (generation) => {
     const { danube, broker, admin } = await createFixture({ generation });
