@@ -77,14 +77,10 @@ export async function* gunzipIfCompressed(
   }
 }
 
-/** Reads a non-empty schema definition from a file or `-`. A binary Protobuf descriptor set is returned as base64. */
+/** Reads a non-empty schema definition from a file or `-`. */
 export async function readDefinitionText(file: string): Promise<string> {
   const { name, chunks } = await open(file);
-  const data = await readAll(chunks);
-  if (data[0] === 0x0a && data.some((byte) => byte > 0 && byte < 0x20 && !whitespaceBytes.includes(byte))) {
-    return Buffer.from(data).toString("base64");
-  }
-  const text = decodeUtf8(name, await readAll(transcodeToUtf8(name, [data])));
+  const text = decodeUtf8(name, await readAll(transcodeToUtf8(name, chunks)));
   if (text.includes("\0")) {
     throw new Error(`${name} is not a text file: it contains NUL bytes; save it as UTF-8`);
   }
@@ -93,8 +89,6 @@ export async function readDefinitionText(file: string): Promise<string> {
   }
   return text;
 }
-
-const whitespaceBytes: readonly number[] = [...Buffer.from("\t\n\v\f\r")];
 
 /** Reads a whole stream. Throws if it exceeds `maxBytes`. */
 export async function readAll(

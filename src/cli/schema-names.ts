@@ -1,12 +1,5 @@
 import type { SchemaType } from "../schema/schema.ts";
-import { parseChoice } from "./usage.ts";
-
-/** The `--protobuf-message` option, needed because a Protobuf payload does not identify its message type. */
-export const protobufMessageOption = {
-  type: "string",
-  value: "NAME",
-  help: "Protobuf message type (default: the type that no other message references, if there is exactly one)",
-} as const;
+import { parseChoice, UsageError } from "./usage.ts";
 
 interface SchemaTypeAlias {
   /** The type name in the registry. */
@@ -20,7 +13,6 @@ const aliases: Readonly<Record<string, SchemaTypeAlias>> = {
   avro: { type: "avro", kind: "avro" },
   json: { type: "json_schema", kind: "json" },
   json_schema: { type: "json_schema", kind: "json" },
-  protobuf: { type: "protobuf", kind: "protobuf" },
   bytes: { type: "bytes", kind: "bytes" },
   string: { type: "string", kind: "text" },
   text: { type: "string", kind: "text" },
@@ -31,11 +23,21 @@ const aliases: Readonly<Record<string, SchemaTypeAlias>> = {
 
 /** Resolves an option value to the registry's schema type. */
 export function parseSchemaType(option: string, name: string | undefined): SchemaType | undefined {
+  rejectProtobuf(name);
   const alias = parseChoice(option, name, Object.keys(aliases));
   return alias === undefined ? undefined : aliases[alias]?.type;
 }
 
 /** Resolves a schema type name to its line format. Returns `name` unchanged if the type has no line format. */
 export function resolveLineKind(name: string): string {
+  rejectProtobuf(name);
   return (Object.hasOwn(aliases, name) && aliases[name]?.kind) || name;
+}
+
+function rejectProtobuf(name: string | undefined): void {
+  if (name === "protobuf") {
+    throw new UsageError(
+      "the schema registry has no Protobuf type; use bytes, convert messages with `buf convert`, and check .proto files with `buf breaking`",
+    );
+  }
 }

@@ -27,10 +27,8 @@ export function acceptsEmptyString(types: readonly string[]): boolean {
 /**
  * Converts a cell to JSON text, so that numbers keep all their digits. Returns `undefined` to omit the field.
  *
- * A `float` or `double` field later takes the nearest value that it can hold. An Avro or Protobuf integer field drops a
- * fraction that is too small for a double, as in `1.00000000000000000001`.
- *
- * An empty cell does not select a member of a Protobuf oneof.
+ * A `float` or `double` field later takes the nearest value that it can hold. An Avro integer field drops a fraction that
+ * is too small for a double, as in `1.00000000000000000001`.
  */
 export function cellToJson(
   cell: string,
@@ -62,7 +60,7 @@ export function cellToJson(
   if (timeTypes.length > 0) {
     return toJsonTime(text, timeTypes, dateOrder);
   }
-  if (accepts("symbol") || (accepts("number") && /^(NaN|-?Infinity)$/.test(text))) {
+  if (accepts("number") && /^(NaN|-?Infinity)$/.test(text)) {
     return JSON.stringify(text);
   }
   const expected = types.flatMap((type) => acceptedForms[type] ?? []);

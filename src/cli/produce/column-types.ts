@@ -2,16 +2,10 @@ import type { Schema } from "../../schema/schema.ts";
 import type { ColumnTypes } from "./header-columns.ts";
 import { jsonSchemaColumnTypes } from "./json-schema-columns.ts";
 
-/** Derives the column types from a schema. `message` selects the message type in a Protobuf definition. */
-export async function loadColumnTypes(
-  { type, definition }: Pick<Schema<never, unknown>, "type" | "definition">,
-  message: string | undefined,
-): Promise<ColumnTypes> {
+/** Derives the column types from a schema. */
+export function columnTypesOf({ type, definition }: Pick<Schema<never, unknown>, "type" | "definition">): ColumnTypes {
   if (definition === undefined) {
     return { fieldNames: [], typesOf: () => [] };
-  }
-  if (type === "protobuf") {
-    return (await import("../protobuf-json.ts")).createProtobufJson(definition, message);
   }
   return type === "avro" ? avroColumnTypes(definition) : jsonSchemaColumnTypes(definition);
 }

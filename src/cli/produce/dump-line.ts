@@ -1,9 +1,14 @@
 import { Buffer } from "node:buffer";
+import type { DumpedSchema } from "../consume/dump-schemas.ts";
 import { memberText } from "./json-member.ts";
 import { parseOrExplain } from "./json-syntax.ts";
 import type { Line } from "./lines.ts";
 
-interface DumpedMessage extends Pick<Line, "schema" | "time"> {
+/** The schema of a message that was dumped from a registry with a Protobuf type. */
+type ProtobufSchema = Omit<DumpedSchema, "type"> & { type: "protobuf" };
+
+interface DumpedMessage extends Pick<Line, "time"> {
+  readonly schema?: DumpedSchema | ProtobufSchema;
   readonly key?: unknown;
   readonly attributes?: unknown;
   readonly payload?: unknown;
@@ -36,7 +41,7 @@ export function parseDumpLine(line: Line): Line {
       ...line,
       data: payloadOf(message, text),
       key,
-      schema,
+      schema: schema?.type === "protobuf" ? toBytesSchema(schema) : schema,
       time,
       attributes: attributes as Record<string, string>,
     };
@@ -44,6 +49,11 @@ export function parseDumpLine(line: Line): Line {
     const problem = new Error(`expected danube consume --json output: ${(cause as Error).message}`, { cause });
     return { ...line, problem };
   }
+}
+
+/** The registry has no Protobuf type, so these messages belong to a `bytes` subject, as those of `protobuf()` do. */
+function toBytesSchema({ subject, fingerprint }: Pick<DumpedSchema, "subject" | "fingerprint">): DumpedSchema {
+  return { subject, type: "bytes", fingerprint, definition: "" };
 }
 
 /**

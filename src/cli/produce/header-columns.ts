@@ -10,7 +10,6 @@ export interface ColumnTypes {
    *
    * - `"decimal"`, `"date"`, `"timestamp"`, `"local-timestamp"`, or an Avro timestamp type.
    * - `"nonempty-string"`: a string type that rejects `""`, such as an enum. `"empty-string"` accepts only `""`.
-   * - `"symbol"`: a string that the schema validates, for cells that no other type accepts.
    */
   typesOf(name: string): readonly string[];
 }

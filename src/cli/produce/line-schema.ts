@@ -4,7 +4,7 @@ import { checkSubject, maxVersion, type Register, type Schema, type SchemaVersio
 import { readDefinitionText } from "../input.ts";
 import type { Values } from "../options.ts";
 import { bundleIncludes, includeOption } from "../schema/includes.ts";
-import { protobufMessageOption, resolveLineKind } from "../schema-names.ts";
+import { resolveLineKind } from "../schema-names.ts";
 import { findSimilar } from "../suggestions.ts";
 import { parseChoice, parseInteger, UsageError, unreadableFileError } from "../usage.ts";
 import { lineSchemaFactories } from "./line-schema-factories.ts";
@@ -19,7 +19,6 @@ export const schemaOptions = {
     forms: {
       "json:": "JSON, sent unchanged",
       "avro:": "Avro JSON or plain JSON, encoded as Avro",
-      "protobuf:": "JSON, encoded as Protobuf",
       "text:": "UTF-8 text",
       "bytes:": "arbitrary bytes",
       "int64:": "integer, encoded as 8 big-endian bytes (or as decimal text before Danube 0.6)",
@@ -53,7 +52,6 @@ export const schemaOptions = {
   },
   strict: { type: "boolean", help: "reject lines with fields that are not in the Avro schema (default)" },
   "no-strict": { type: "boolean", help: "drop fields that are not in the Avro schema" },
-  "protobuf-message": protobufMessageOption as typeof protobufMessageOption,
   "schema-version": {
     type: "string",
     value: "V",
@@ -96,7 +94,7 @@ export async function createLineSchema(
   const encoding = parseChoice("avro-encoding", values["avro-encoding"], ["container", "datum", "json", "plain-json"]);
   const options = { version: parseVersion(version), register: parseRegister(values.register) };
   const definition =
-    file === undefined ? undefined : await bundleIncludes(kind, await readSchemaFile(file), file, values.include);
+    file === undefined ? undefined : bundleIncludes(kind, await readSchemaFile(file), file, values.include);
   if (spec === undefined) {
     return undefined;
   }
@@ -111,7 +109,6 @@ export async function createLineSchema(
       strict: !values["no-strict"],
       origin: originOf(values["avro-decimals"], isDump),
       isDump,
-      message: values["protobuf-message"],
       registered,
       log,
     });
@@ -161,12 +158,11 @@ function parseSchemaSpec(spec: string): { kind: string; subject: string } {
 
 /** The schema kinds that each kind-specific option applies to. */
 const kindsByOption: Readonly<Record<string, readonly string[]>> = {
-  "schema-file": ["json", "avro", "protobuf"],
+  "schema-file": ["json", "avro"],
   "avro-encoding": ["avro"],
   "avro-decimals": ["avro"],
   strict: ["avro"],
   "no-strict": ["avro"],
-  "protobuf-message": ["protobuf"],
 };
 
 /** Rejects options that do not apply to the schema kind, instead of silently ignoring them. */

@@ -10,7 +10,7 @@ export const typeOption = {
   type: {
     type: "string",
     value: "TYPE",
-    help: "schema type: avro, json, protobuf, bytes, string or number; only avro, json and protobuf take a definition (default: inferred from a .avsc or .proto file extension)",
+    help: "schema type: avro, json, bytes, string or number; only avro and json take a definition (default: avro for a .avsc file)",
   },
   include: includeOption as typeof includeOption,
 } as const;
@@ -19,12 +19,10 @@ export const typeOption = {
 export interface SchemaInput {
   readonly type: SchemaType;
   readonly definition: string;
-  /** A form of the definition with details that the registered one lacks. Default: `definition`. */
-  readonly comparable?: string | undefined;
 }
 
 /** Schema types by file extension. `.json` is omitted, because such a file is not necessarily a JSON Schema. */
-const typesByExtension: Readonly<Record<string, SchemaType>> = { ".avsc": "avro", ".proto": "protobuf" };
+const typesByExtension: Readonly<Record<string, string>> = { ".avsc": "avro", ".proto": "protobuf" };
 
 /** Determines the schema type and reads the definition from `file` or standard input. */
 export async function readDefinition(
@@ -32,9 +30,9 @@ export async function readDefinition(
   typeName: string | undefined,
   include?: readonly string[],
 ): Promise<SchemaInput> {
-  const type = parseSchemaType("type", typeName) ?? typesByExtension[extname(file ?? "")];
+  const type = parseSchemaType("type", typeName ?? typesByExtension[extname(file ?? "")]);
   if (type === undefined) {
-    throw new UsageError("--type is required: avro, json, protobuf, bytes, string or number");
+    throw new UsageError("--type is required: avro, json, bytes, string or number");
   }
   if (type === "bytes" || type === "string" || type === "number") {
     if (file !== undefined) {
@@ -43,6 +41,5 @@ export async function readDefinition(
     return { type, definition: "" };
   }
   const text = await readDefinitionText(file ?? "-");
-  const bundle = (isForComparison: boolean) => bundleIncludes(type, text, file ?? "-", include, isForComparison);
-  return { type, definition: await bundle(false), comparable: type === "protobuf" ? await bundle(true) : undefined };
+  return { type, definition: bundleIncludes(type, text, file ?? "-", include) };
 }

@@ -3,7 +3,6 @@ import { dirname, join, posix, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { bundleAvro } from "../../schema/avro/references.ts";
 import { bundleJson } from "../../schema/json/references.ts";
-import { withPackage } from "../optional-package.ts";
 
 export const includeOption = {
   type: "string",
@@ -13,31 +12,10 @@ export const includeOption = {
   help: "additional directory to search for files that the definition references; may be repeated",
 } as const;
 
-/**
- * Bundles a definition with the local files that it references. Returns it unchanged if there are none. With
- * `isForComparison`, the result has details that a registered definition lacks.
- */
-export async function bundleIncludes(
-  type: string,
-  text: string,
-  file: string,
-  include: readonly string[] = [],
-  isForComparison: boolean = false,
-): Promise<string> {
+/** Bundles a definition with the local files that it references. Returns it unchanged if there are none. */
+export function bundleIncludes(type: string, text: string, file: string, include: readonly string[] = []): string {
   const folders = [...(file === "-" ? [] : [dirname(file)]), ...include];
   const find = (name: string) => folders.map((folder) => join(folder, name)).find(existsSync);
-  if (type === "protobuf") {
-    const imports = [...text.matchAll(/\bimport\s+(?:public\s+)?["'](?!google\/protobuf\/)([^"']+)/g)];
-    if (!imports.some(([, name = ""]) => find(name))) {
-      return text;
-    }
-    const { bundleProto } = await withPackage(
-      "protobufjs",
-      "resolving Protobuf imports requires",
-      () => import("../protobuf-source.ts"),
-    );
-    return bundleProto(text, (name) => find(name) && readText(find(name) as string), isForComparison);
-  }
   let schema: unknown;
   try {
     schema = parse(text);

@@ -99,8 +99,6 @@ function mergeSettings(
 /** Limitations of payload validation in brokers 0.15.1 and earlier. */
 const limitations: { readonly [type in SchemaType]?: string } = {
   avro: "Danube 0.15.1 and earlier accept only Avro container files; use danube produce --avro-encoding container",
-  protobuf:
-    "Danube 0.15.1 and earlier cannot validate Protobuf; publishing to this topic will fail until you set --payload-validation off",
 };
 
 function printConfig(

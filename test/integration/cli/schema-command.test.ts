@@ -269,13 +269,6 @@ describe("check: incompatibilities that brokers miss", () => {
       '{"properties":{"a":{"properties":{"b":{"type":"null"}}}}}',
       "messages of version 1: a.b: written as string, read as null",
     ],
-    [
-      "protobuf",
-      'syntax = "proto3"; message A { string b = 1; }',
-      'syntax = "proto3"; message A { int32 b = 1; }',
-      "messages of version 1: A, field 1: written as string, read as int32 (b)",
-    ],
-    ["protobuf", "message A {}", "{}", "invalid .proto file: illegal token '{' (line 1)"],
   ])("%s: with --no-strict, warns about the change from %s to %s", async (type, before, next, warning) => {
     const subject = newSubject();
     await schema(["register", subject, "--type", type], before);
@@ -285,8 +278,8 @@ describe("check: incompatibilities that brokers miss", () => {
 
   test("does not call a definition compatible that it cannot compare", async () => {
     const subject = newSubject();
-    await schema(["register", subject, "--type", "protobuf"], "message A {}");
-    const result = await schema(["check", subject, "--type", "protobuf"], "{}");
+    await schema(["register", subject, "--type", "avro"], record("a"));
+    const result = await schema(["check", subject, "--type", "avro"], record("a").replace("long", "double"));
     expect(result).toMatchObject({ code: 1, stdout: `${subject}: compatibility unknown\n` });
   });
 
@@ -333,46 +326,31 @@ test.each([
   expect(result).toMatchObject({ code: 0, stderr: expect.stringMatching(`^danube: SCHEMA_IGNORED: .*${warning}`) });
 });
 
-test("the comparison sees the reserved numbers of a file with imports, although they are not registered", async () => {
-  const subject = newSubject();
-  await writeFile(join(folder, "money.proto"), 'syntax = "proto3"; message Money {}');
-  const withFields = (command: string, fields: string) =>
-    schema(
-      [command, subject, "--type", "protobuf", "--include", folder],
-      `syntax = "proto3"; import "money.proto"; message Order { message Line { ${fields} } }`,
-    );
-  await withFields("register", "float total = 1;");
-  expect(await withFields("register", "Money total = 2;")).toMatchObject({ code: 1 });
-  for (const command of ["check", "register"]) {
-    expect(await withFields(command, "reserved 1; Money total = 2;")).toMatchObject({ code: 0, stderr: "" });
-  }
-  expect((await withFields("register", "Money total = 2;")).stdout).toContain("version 2 (already registered)");
-});
+const withType = (type: string) => JSON.stringify({ properties: { a: { items: { type } } } });
 
-test("register needs --no-strict for a breaking or invalid .proto file, and check passes a rollback", async () => {
+test("register needs --no-strict for a breaking change, and check passes a rollback", async () => {
   const subject = newSubject();
-  const source = (type: string) => `syntax = "proto3"; message Order { ${type} a = 1; }`;
   const run = (command: string, input: string, ...options: string[]) =>
-    schema([command, subject, "--type", "protobuf", ...options], input);
-  await run("register", source("string"));
-  for (const input of [source("int32"), "{}"]) {
-    expect(await run("register", input)).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining("pass --no-strict"),
-    });
-  }
-  expect((await run("register", source("int32"), "--no-strict")).stdout).toContain("version 2 (new)");
-  expect(await run("check", source("string"))).toMatchObject({ code: 0, stderr: "" });
+    schema([command, subject, "--type", "json", ...options], input);
+  await run("register", withType("string"));
+  expect(await run("register", withType("number"))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("pass --no-strict"),
+  });
+  expect((await run("register", withType("number"), "--no-strict")).stdout).toContain("version 2 (new)");
+  expect(await run("check", withType("string"))).toMatchObject({ code: 0, stderr: "" });
 });
 
-test("check passes a Protobuf file whose history has a break, unless it adds one", async () => {
-  const subject = newSubject();
-  const source = (fields: string) => `syntax = "proto3"; message Order { ${fields} }`;
-  for (const fields of ["int64 a = 1; bool b = 2;", "int32 a = 1;"]) {
-    await danube.schemas.register(subject, { type: "protobuf", definition: source(fields) });
-  }
-  const check = async (fields: string) => (await schema(["check", subject, "--type", "protobuf"], source(fields))).code;
-  expect([await check("int32 a = 1;"), await check("int32 a = 1; string b = 2;")]).toEqual([0, 1]);
+test.each([
+  ["schema", "register", "s", "--type", "protobuf"],
+  ["schema", "check", "s", "order.proto"],
+  ["produce", "/default/orders", "--schema", "protobuf:s", "-m", "{}"],
+  ["consume", "/default/orders", "--schema", "protobuf:s"],
+])("%s %s refuses a Protobuf schema, and recommends buf", async (...args) => {
+  expect(await run([...args, "--broker", broker.urls.join()])).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/no Protobuf type.*buf breaking/),
+  });
 });
 
 describe("delete", () => {

@@ -6,14 +6,10 @@ import { ignoringGeneratorQuirks } from "../../../schema/json/generator-quirks.t
 import type { SchemaType } from "../../../schema/schema.ts";
 import { withPackage } from "../../optional-package.ts";
 
-const purpose = "comparing definitions requires";
-
 const comparatorLoaders: { readonly [type in SchemaType]?: () => Promise<Comparator> } = {
   json_schema: async () => (await import("../../../schema/json/evolution.ts")).findJsonIncompatibilities,
-  protobuf: () =>
-    withPackage("protobufjs", purpose, async () => (await import("./protobuf.ts")).protobufIncompatibilities),
   avro: () =>
-    withPackage("avsc", purpose, async () =>
+    withPackage("avsc", "comparing definitions requires", async () =>
       (await import("../../../schema/avro/evolution.ts")).createAvroComparator(),
     ),
 };
@@ -24,13 +20,9 @@ async function loadComparator(type: SchemaType): Promise<Comparator> {
 }
 
 /** Loads the comparison for a strict registration. Rejects instead of letting the definition pass unchecked. */
-export async function loadStrictComparator({ type, definition }: Definition): Promise<Comparator> {
+export async function loadStrictComparator({ type }: Definition): Promise<Comparator> {
   try {
     const comparator = await loadComparator(type);
-    if (type === "protobuf") {
-      // Brokers reject an invalid definition of any other type.
-      comparator(definition, definition);
-    }
     return type === "json_schema" ? ignoringGeneratorQuirks(comparator) : comparator;
   } catch (cause) {
     throw new Error(`${(cause as Error).message}; to register without comparing, pass --no-strict`, { cause });

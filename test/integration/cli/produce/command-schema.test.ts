@@ -1,4 +1,3 @@
-import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,7 +6,7 @@ import { produce as command } from "../../../../src/cli/produce.ts";
 import { UsageError } from "../../../../src/cli/usage.ts";
 import { connect } from "../../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testing.ts";
-import { run, start } from "../../../support/command.ts";
+import { run } from "../../../support/command.ts";
 import { rejection } from "../../../support/outcomes.ts";
 
 let broker: EmbeddedBroker;
@@ -151,35 +150,6 @@ describe("--schema", () => {
     ]);
   });
 
-  // Runs in a child process, because the test runner loads packages differently from Node.
-  test("round-trips JSON through Protobuf with produce and consume", async () => {
-    const [topic, subject] = [newTopic(), newSubject()];
-    const path = join(folder, "order.proto");
-    await writeFile(
-      path,
-      `syntax = "proto3"; import "google/protobuf/timestamp.proto";
-      message Order { int64 id = 1; repeated Item items = 2; google.protobuf.Timestamp at = 3; }
-      message Item { string name = 1; }`,
-    );
-    const line = '{"id":"9007199254740993","items":[{"name":"é"}],"at":"2026-12-01T10:00:00Z"}';
-    expect((await run(["schema", "register", subject, path, "-b", url()])).code).toBe(0);
-    const reader = start([
-      "consume",
-      topic,
-      "--create",
-      "reliable",
-      "--schema",
-      `protobuf:${subject}`,
-      "-n1",
-      "-b",
-      url(),
-    ]);
-    await once(reader.child.stderr, "data");
-    const { code, stderr } = await produce(topic, ["--schema", `protobuf:${subject}`], [line, '{"id":"x"}']);
-    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(/^danube: line 2: SCHEMA_REJECTED: /) });
-    expect(await reader.ended).toMatchObject({ code: 0, stdout: `${line}\n` });
-  });
-
   test("exits before sending when the subject, type or version does not match the registry", async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     const missing = await produce(topic, ["--schema", `text:${subject}`, "--register", "none"], ["x"]);
@@ -247,21 +217,6 @@ describe("usage errors", () => {
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^danube: --key-from json: .*\nRun `danube produce --help` for usage/);
   });
-});
-
-test("compares a .proto file with the registered text, and refuses moved fields", async () => {
-  const [topic, subject] = [newTopic(), newSubject()];
-  async function produceWith(fields: string, ...options: string[]) {
-    const path = join(folder, `${Math.random()}.proto`);
-    await writeFile(path, `syntax = "proto3"; message Order { ${fields} }`);
-    return produce(topic, ["--schema", `protobuf:${subject}`, "--schema-file", path, ...options], ['{"price":500}']);
-  }
-  const moved = "int32 qty = 1; int32 price = 2;";
-  expect((await produceWith("int32 price = 1; int32 qty = 2;")).code).toBe(0);
-  expect((await produceWith("int32 price = 1; int32 quantity = 2;")).code).toBe(0);
-  expect(await produceWith(moved)).toMatchObject({ code: 1, stderr: expect.stringContaining("would misread") });
-  expect((await produceWith(moved, "--register", "evolve")).stderr).toContain("SCHEMA_INCOMPATIBLE");
-  expect(texts(topic)).toHaveLength(2);
 });
 
 test("refuses a --schema-file whose every line the registered version would reject", async () => {

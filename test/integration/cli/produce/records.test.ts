@@ -29,8 +29,6 @@ const files = {
       tags: ["null", { type: "array", items: "string" }],
     }).map(([name, type]) => ({ name, type })),
   },
-  protobuf: `syntax = "proto3"; import "google/protobuf/timestamp.proto";
-    message Order { string id = 1; double total = 2; bool paid = 3; google.protobuf.Timestamp at = 4; repeated string tags = 5; }`,
 };
 
 async function produce(line: string, extraFiles = {}) {
@@ -41,7 +39,7 @@ async function produce(line: string, extraFiles = {}) {
   return { broker, consume, ...(await danube(`produce /default/t -r ${line}`)) };
 }
 
-test.each(["json", "avro", "protobuf"])("converts multiple CSV files with headers to %s messages", async (kind) => {
+test.each(["json", "avro"])("converts multiple CSV files with headers to %s messages", async (kind) => {
   const produced = await produce(`a.csv b.csv.gz --header --schema ${kind}:s --schema-file ${kind}`);
   expect(produced.code, produced.stderr).toBe(0);
   const { stdout, stderr, code } = await produced.consume(`--schema ${kind}:s`);
@@ -106,15 +104,16 @@ test("rejects a spreadsheet serial day number as an Avro date", async () => {
   expect([code, broker.messages("/default/t").length, stderr]).toEqual([1, 1, expect.stringContaining("line 3")]);
 });
 
-test("publishes a Protobuf message whose JSON exceeds the message size limit", async () => {
-  const { broker, code, stderr } = await produce("c.jsonl --schema protobuf:s --schema-file blob", {
-    "c.jsonl": { data: Buffer.alloc(3_500_000).toString("base64") },
-    blob: 'syntax = "proto3"; message Blob { bytes data = 1; }',
+test("publishes an Avro message whose JSON exceeds the message size limit", async () => {
+  const { broker, code, stderr } = await produce("c.jsonl --schema avro:s --schema-file blob --avro-encoding datum", {
+    // JSON has six characters for each of these bytes.
+    "c.jsonl": { data: "\0".repeat(1_000_000) },
+    blob: { type: "record", name: "Blob", fields: [{ name: "data", type: "bytes" }] },
   });
-  expect([code, broker.messages("/default/t")[0]?.payload.length], stderr).toEqual([0, 3_500_005]);
+  expect([code, broker.messages("/default/t")[0]?.payload.length], stderr).toEqual([0, 1_000_003]);
 });
 
-test.each(["json", "avro", "protobuf"])("--decimal sets the number format for a %s schema", async (kind) => {
+test.each(["json", "avro"])("--decimal sets the number format for a %s schema", async (kind) => {
   const { consume } = await produce(`c.csv --header --decimal comma --schema ${kind}:s --schema-file ${kind}`, {
     "c.csv": `id;total;paid;at\na;2.000;1;${at}`,
   });

@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { DateOrder } from "../../../../src/cli/produce/cell-dates.ts";
 import type { DecimalConvention } from "../../../../src/cli/produce/cell-numbers.ts";
-import { loadColumnTypes } from "../../../../src/cli/produce/column-types.ts";
+import { columnTypesOf } from "../../../../src/cli/produce/column-types.ts";
 import type { Table } from "../../../../src/cli/produce/columns.ts";
 import { withLookahead } from "../../../../src/cli/produce/csv-sample.ts";
 import type { ColumnTypes } from "../../../../src/cli/produce/header-columns.ts";
@@ -80,25 +80,14 @@ const drafts = [
 const jsonSchema = ($schema: string | undefined, field: object) =>
   JSON.stringify({ $schema, properties: { v: { $ref: "#/definitions/v" } }, definitions: { v: field } });
 const avroTypes = (fields: object) =>
-  loadColumnTypes(
-    {
-      type: "avro",
-      definition: JSON.stringify({
-        type: "record",
-        name: "R",
-        fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
-      }),
-    },
-    undefined,
-  );
-const protobufTypes = (fields: string) =>
-  loadColumnTypes(
-    {
-      type: "protobuf",
-      definition: `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M { ${fields} }`,
-    },
-    undefined,
-  );
+  columnTypesOf({
+    type: "avro",
+    definition: JSON.stringify({
+      type: "record",
+      name: "R",
+      fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
+    }),
+  });
 
 describe("numbers", () => {
   const locales = (
@@ -234,20 +223,17 @@ describe("empty cells", () => {
       100,
     ));
 
-  test("omits Avro enums and fixed values, and members of a Protobuf oneof", async () => {
-    const avro = await avroTypes({
+  test("omits Avro enums and fixed values", async () => {
+    const avro = avroTypes({
       a: { type: "enum", name: "E", symbols: ["x"] },
       b: "E",
       c: { type: "fixed", name: "F", size: 1 },
       d: "string",
     });
-    const protobuf = await protobufTypes("oneof o { string a = 1; string b = 2; bytes c = 3; } string d = 4;");
-    for (const types of [avro, protobuf]) {
-      expect((await convert("a,b,c,d\nx,,,\n,x,,", types)).rows).toEqual([
-        { a: "x", d: "" },
-        { b: "x", d: "" },
-      ]);
-    }
+    expect((await convert("a,b,c,d\nx,,,\n,x,,", avro)).rows).toEqual([
+      { a: "x", d: "" },
+      { b: "x", d: "" },
+    ]);
   });
 });
 
@@ -263,11 +249,10 @@ describe("dates", () => {
     );
 
   test("applies the same rules to every kind of schema", { tags: "slow" }, async () => {
-    const days = [...schemasForFormat("date"), await avroTypes({ v: { type: "int", logicalType: "date" } })];
+    const days = [...schemasForFormat("date"), avroTypes({ v: { type: "int", logicalType: "date" } })];
     const instants = [
       ...schemasForFormat("date-time"),
-      await avroTypes({ v: ["null", { type: "long", logicalType: "timestamp-millis" }] }),
-      await protobufTypes("google.protobuf.Timestamp v = 1;"),
+      avroTypes({ v: ["null", { type: "long", logicalType: "timestamp-millis" }] }),
     ];
     await check(
       fc.property(
@@ -381,6 +366,6 @@ test.each([
   ["ID,ID", 'duplicate column "ID" in the CSV header'],
   ["ID,id", { ID: "1", id: 2 }],
 ])("the header %s does not lose a cell", async (header, expected) => {
-  const { rows } = await convert(`${header}\n1,2\n`, await avroTypes({ id: "int" }));
+  const { rows } = await convert(`${header}\n1,2\n`, avroTypes({ id: "int" }));
   expect(rows).toEqual([expected]);
 });

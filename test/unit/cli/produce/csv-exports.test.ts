@@ -18,9 +18,9 @@ const avroSchema = {
   ],
 };
 
-async function sendWith(type: string, definition: object | string, text: string, ...args: string[]) {
+async function sendWith(type: string, definition: object, text: string, ...args: string[]) {
   const file = join(folder, `schema.${type}`);
-  await writeFile(file, typeof definition === "string" ? definition : JSON.stringify(definition));
+  await writeFile(file, JSON.stringify(definition));
   const schema = ["--schema", `${type}:exports-${topics}`, "--schema-file", file];
   const result = await send("a.csv", text, "--header", "--quiet", ...schema, ...args);
   return { ...result, stderr: result.stderr.replace(/.*registering it.*\n?/, "") };
@@ -54,12 +54,6 @@ describe("column names", () => {
       "%j fills unitPrice",
       async (name) => expectPayloadsOf(mode, clean, await modes[mode](`ID,Customer,${name}\n${rows}`), 0, /^$/),
     );
-  });
-
-  test("match the name or the JSON name of a Protobuf field", async () => {
-    const definition = 'syntax = "proto3"; message M { int32 unit_price = 1; int32 n = 2 [json_name = "itemCount"]; }';
-    const { code, payloads } = await sendWith("protobuf", definition, "Unit Price,Item Count\n5,7\n");
-    expect([code, payloads]).toEqual([0, ["\x08\x05\x10\x07"]]);
   });
 
   test.each([
