@@ -41,12 +41,12 @@ for (const transport of ["socket", "node"]) {
   await tryOut(transport, "protobuf", time, { seconds: 1n, nanos: 2 }, { seconds: "one" });
 }
 
-await writeFile("order.proto", 'syntax = "proto3"; message Order { int32 id = 1; }');
+await writeFile("order.avsc", JSON.stringify(record));
 const command = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
-const schema = ["--schema", "protobuf:proto", "--schema-file", "order.proto"];
-const produce = ["produce", "/default/proto", "-m", '{"id":1}', ...schema, "--broker", url];
+const schema = ["--schema", "avro:file", "--schema-file", "order.avsc", "--avro-encoding", "datum"];
+const produce = ["produce", "/default/file", "-m", '{"id":1}', ...schema, "--broker", url];
 await promisify(execFile)(process.execPath, [command, ...produce]);
-assert.deepEqual([...broker.messages("/default/proto")[0].payload], [8, 1]);
+assert.deepEqual([...broker.messages("/default/file")[0].payload], [2]);
 
 await broker.close();
-console.log("json, avro and protobuf over socket and node, and a .proto file");
+console.log("json, avro and protobuf over socket and node, and an .avsc file");

@@ -1,14 +1,11 @@
 // Everyday edits of a schema, in each format.
 
-import { create, createFileRegistry, type DescMessage } from "@bufbuild/protobuf";
-import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { toStandardJsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
 import { expect } from "vitest";
 import { z } from "zod";
 import { avro } from "../../src/entries/avro.ts";
 import { json, type Schema, type Schemas } from "../../src/entries/main.ts";
-import { protobuf } from "../../src/entries/protobuf.ts";
 
 type Release = (subject: string) => Schema<never, unknown>;
 
@@ -141,23 +138,6 @@ function toRecord(fields: Record<string, object>): object {
   return { type: "record", name: "Order", fields: Object.entries(fields).map(([name, rest]) => ({ name, ...rest })) };
 }
 
-type ProtobufField = [number: number, type: number];
-const [double, int32, string] = [1, 5, 9] as const;
-const optionalField: ProtobufField = [9, string];
-const protobufFields: Record<string, ProtobufField> = { id: [1, string], total: [2, int32] };
-const protobufRows: Record<string, Row<ProtobufField>> = {
-  "a new field": ["safe", { note: [3, string] }],
-  "a removed field": ["safe", { total: undefined }],
-  "a renamed field": ["safe", { total: undefined, amount: [2, int32] }, true],
-  "another type": ["breaking", { total: [2, double] }],
-};
-
-function toMessage(fields: Record<string, ProtobufField>): DescMessage {
-  const field = Object.entries(fields).map(([name, [number, type]]) => ({ name, jsonName: name, number, type }));
-  const file = [{ name: "order.proto", syntax: "proto3", messageType: [{ name: "Order", field }] }];
-  return createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage("Order") as DescMessage;
-}
-
 export const schemaChanges: readonly SchemaChange[] = [
   changesOf(
     "Zod",
@@ -186,13 +166,6 @@ export const schemaChanges: readonly SchemaChange[] = [
     avroFields,
     optionalText,
     avroRows,
-  ),
-  changesOf(
-    "Protobuf",
-    (subject, fields) => protobuf(subject, toMessage(fields)),
-    protobufFields,
-    optionalField,
-    protobufRows,
   ),
 ].flat();
 

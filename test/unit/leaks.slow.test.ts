@@ -80,22 +80,6 @@ describe("the CLI", () => {
     expect(stderr).not.toContain(secret);
   });
 
-  test.each([
-    ["string id = 1", `{"id":["${secret}"]}`],
-    ["int64 id = 1", `{"id":"${secret}"}`],
-    ["double id = 1", `{"id":"${secret}"}`],
-    ["bool id = 1", `{"id":"${secret}"}`],
-    ["enum E { A = 0; } E id = 1", `{"id":"${secret}"}`],
-    ["repeated int32 id = 1", `{"id":"${secret}"}`],
-  ])("omits the invalid value from the error for the Protobuf field %s", async (field, line) => {
-    const { broker } = await createFixture();
-    const folder = folderWith({ "m.proto": `syntax = "proto3"; message M { ${field}; }` });
-    const args = ["produce", topic, "-b", broker.adminUrl, "--schema", "protobuf:s", "--schema-file", "m.proto"];
-    const { code, stderr } = await run(args, line, {}, folder);
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/line 1: .*M\.(id|E)/)]);
-    expect(stderr).not.toContain(secret);
-  });
-
   test("prints no control characters from names or payloads", async () => {
     const { broker, danube } = await createFixture();
     const subscription = `${red}a\u009b\u202eb`;

@@ -41,8 +41,8 @@ export function createSourceOrigin(folder: string): Promise<Origin> {
   const files = globSync(["*.{json,js,md}", "scripts/*.js", "LICENSE", ".gitignore"]);
   copyEntries(["src", "gen", "data", "docs", "examples", ...files], folder);
   const [npm, jsr] = [readManifest(), readJsrManifest()];
-  // Deno installs the optional packages too, and protobufjs allows a range of `long`.
-  for (const name of [...Object.keys({ ...npm.dependencies, ...npm.peerDependencies }), "long"]) {
+  // Deno installs the optional packages too.
+  for (const name of Object.keys({ ...npm.dependencies, ...npm.peerDependencies })) {
     jsr.imports[name] = `npm:${name}@${lockedVersion(name)}`;
   }
   writeFileSync(join(folder, "deno.json"), JSON.stringify(jsr));

@@ -7,12 +7,10 @@ import { tmpdir } from "node:os";
 import { delimiter, dirname, join, posix } from "node:path";
 import process from "node:process";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
-import { MsgIDSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { readJsrManifest } from "../../../scripts/checks/manifests.ts";
 import { type RunResult, run } from "../../../scripts/run.ts";
 import { executableOf, type Runtime } from "../../../scripts/runtimes.ts";
 import { avro } from "../../../src/entries/avro.ts";
-import { protobuf } from "../../../src/entries/protobuf.ts";
 import { type BrokerOptions, startBroker } from "../../../src/entries/testing.ts";
 import { connectProxy } from "../../support/connect-proxy.ts";
 import { blocksOf, docsBroker } from "../../support/doc-blocks.ts";
@@ -117,37 +115,21 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       await using broker = await startBroker();
       const id = 1_234_567_890_123_456_789n;
       const record = { type: "record", name: "Id", fields: [{ name: "producerId", type: "long" }] };
-      const schemas = {
-        avro: avro("avro", { schema: record, encoding: "container" }),
-        protobuf: protobuf("protobuf", MsgIDSchema),
-      };
+      const { definition = "", decode } = avro("ids", { schema: record, encoding: "datum" });
+      writeFileSync(join(project, "id.avsc"), definition);
       writeFileSync(join(project, "ids.jsonl"), `{"producerId":${id}}`);
       writeFileSync(join(project, "ids.csv"), `producerId\n${id}`);
-      for (const [kind, { definition = "", decode }] of Object.entries(schemas)) {
-        const topic = `/default/${kind}`;
-        await broker.createTopic(topic);
-        writeFileSync(join(project, kind), definition);
-        const message = kind === "protobuf" ? ["--protobuf-message", "MsgID"] : [];
-        const produce = [
-          cli,
-          "produce",
-          topic,
-          "-b",
-          broker.urls.join(),
-          "--schema",
-          `${kind}:${kind}`,
-          "--schema-file",
-          kind,
-          ...message,
-        ];
-        await succeeds(exec([...produce, "ids.jsonl", "--key-from", "json:producerId"]));
-        await succeeds(exec([...produce, "ids.csv", "--header", "--key-from", "csv:producerId"]));
-        const expected = { key: String(id), value: { producerId: id } };
-        expect(broker.messages(topic).map(({ key, payload }) => ({ key, value: decode?.(payload) }))).toMatchObject([
-          expected,
-          expected,
-        ]);
-      }
+      const topic = "/default/ids";
+      await broker.createTopic(topic);
+      const schema = ["--schema", "avro:ids", "--schema-file", "id.avsc", "--avro-encoding", "datum"];
+      const produce = [cli, "produce", topic, "-b", broker.urls.join(), ...schema];
+      await succeeds(exec([...produce, "ids.jsonl", "--key-from", "json:producerId"]));
+      await succeeds(exec([...produce, "ids.csv", "--header", "--key-from", "csv:producerId"]));
+      const expected = { key: String(id), value: { producerId: id } };
+      expect(broker.messages(topic).map(({ key, payload }) => ({ key, value: decode?.(payload) }))).toMatchObject([
+        expected,
+        expected,
+      ]);
     });
   }
 

@@ -100,15 +100,7 @@ async function compile<T>(name: string, contents: string, plugins: Plugin[]): Pr
     alias: { "@danube-messaging/client": fileURLToPath(new URL("../../../src/entries/main.ts", import.meta.url)) },
     logLevel: "error",
     // These packages use neither timers nor randomness, so all processes can share them.
-    external: [
-      "@bufbuild/protobuf",
-      "@cfworker/json-schema",
-      "@connectrpc/connect-node",
-      "@nestjs/*",
-      "avsc",
-      "protobufjs",
-      "rxjs",
-    ],
+    external: ["@bufbuild/protobuf", "@cfworker/json-schema", "@connectrpc/connect-node", "@nestjs/*", "avsc", "rxjs"],
     plugins,
   };
   const evaluate = await compileBundle(name, options, ["module", "require", ...globalNames]);

@@ -153,10 +153,15 @@ test.each<[string, object, unknown, object]>([
 });
 
 test("warns of a change that a custom schema cannot compare", async () => {
-  const custom = (definition: string) =>
-    ownSchema<Uint8Array>({ subject: "custom", type: "protobuf", definition, encode: (value) => value });
-  expect([await deploy(custom("message A {}")), await deploy(custom("message A {}"))]).toEqual([undefined, undefined]);
-  expect(await deploy(custom("message B {}"))).toBeUndefined();
+  const custom = (title: string) =>
+    ownSchema<Uint8Array>({
+      subject: "custom",
+      type: "json_schema",
+      definition: JSON.stringify({ title, type: "object" }),
+      encode: (value) => value,
+    });
+  expect([await deploy(custom("A")), await deploy(custom("A"))]).toEqual([undefined, undefined]);
+  expect(await deploy(custom("B"))).toBeUndefined();
   expect(danube.status().warnings).toContainEqual(
     expect.objectContaining({ code: "SCHEMA_IGNORED", message: expect.stringContaining("cannot compare") }),
   );

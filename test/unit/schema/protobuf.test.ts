@@ -1,15 +1,14 @@
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { base64Decode } from "@bufbuild/protobuf/wire";
-import { DurationSchema, FileDescriptorSetSchema, TimestampSchema } from "@bufbuild/protobuf/wkt";
+import { create, toBinary } from "@bufbuild/protobuf";
+import { DurationSchema, TimestampSchema } from "@bufbuild/protobuf/wkt";
 import { describe, expect, test } from "vitest";
-import { StreamMessageSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
 import { thrown } from "../../support/outcomes.ts";
 
 describe("protobuf", () => {
   test("encodes both Protobuf messages and plain objects", () => {
     const schema = protobuf("times", TimestampSchema);
-    expect(schema).toMatchObject({ subject: "times", type: "protobuf" });
+    expect(schema).toMatchObject({ subject: "times", type: "bytes" });
+    expect(schema.definition).toBeUndefined();
     const message = create(TimestampSchema, { seconds: 5n });
     const encoded = schema.encode(message);
     expect([...encoded]).toEqual([...toBinary(TimestampSchema, message)]);
@@ -17,12 +16,10 @@ describe("protobuf", () => {
     expect(schema.decode?.(encoded)).toEqual(message);
   });
 
-  test("uses the descriptors as the definition unless a .proto source is provided", () => {
-    expect(protobuf("s", TimestampSchema, { source: 'syntax = "proto3";' }).definition).toBe('syntax = "proto3";');
-    const definition = protobuf("s", StreamMessageSchema).definition ?? "";
-    const { file } = fromBinary(FileDescriptorSetSchema, base64Decode(definition));
-    expect(file.map(({ name }) => name)).toEqual(["danube/danube_api.proto"]);
-    expect(file[0]?.messageType.map(({ name }) => name)).toContain("StreamMessage");
+  test("refuses a .proto source, which the registry cannot store", () => {
+    const error = thrown(() => protobuf("s", TimestampSchema, { source: 'syntax = "proto3";' } as never));
+    expect(error).toBeInstanceOf(TypeError);
+    expect((error as Error).message).toMatch(/^"source" is not supported.*buf breaking/);
   });
 
   test("advises copying a class instance to a plain object", () => {
@@ -56,11 +53,10 @@ describe("protobuf", () => {
     expect(schema.encode(Object.assign(Object.create(null), { nanos: 5 }))).toHaveLength(2);
   });
 
-  test("rejects invalid field values, descriptors and sources", () => {
+  test("rejects invalid field values and descriptors", () => {
     expect(() => protobuf("s", TimestampSchema).encode({ seconds: "five" as never })).toThrow();
     for (const descriptor of [undefined, null, {}, "Timestamp"]) {
       expect(thrown(() => protobuf("s", descriptor as never))).toBeInstanceOf(TypeError);
     }
-    expect(thrown(() => protobuf("s", TimestampSchema, { source: "" }))).toBeInstanceOf(TypeError);
   });
 });

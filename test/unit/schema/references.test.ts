@@ -21,15 +21,9 @@ const jsons = {
   "lib/money.json": { properties: { unit: { $ref: "#/$defs/unit" } }, $defs: { unit: { $ref: "../units.json#euro" } } },
   "units.json": { $defs: { one: { $anchor: "euro", const: "EUR" }, other: { $ref: "lib/money.json" } } },
 };
-const protos = {
-  "order.proto": 'syntax = "proto3"; package shop; import "money.proto"; message Order { Money total = 1; }',
-  "money.proto":
-    'syntax = "proto3"; package shop; import "pay/unit.proto"; message Money { pay.Unit unit = 1; } message Other {}',
-  "lib/pay/unit.proto": 'syntax = "proto3"; package pay; enum Unit { NONE = 0; EUR = 1; }',
-};
 const [valid, invalid] = [{ total: { unit: "EUR" } }, { total: { unit: "USD" } }];
 
-test.each(Object.entries({ avro: avros, json: jsons, protobuf: protos }))(
+test.each(Object.entries({ avro: avros, json: jsons }))(
   "the CLI registers a multi-file %s schema",
   { timeout: 60_000 },
   async (type, files) => {

@@ -11,7 +11,6 @@ export const exceptions = {
   replacedField: "A replaced field",
   undeclaredField: "A new field that older messages contain",
   overlappingUnion: "A union whose branches overlap",
-  otherMessage: "Another Protobuf message",
   zodUpdate: "What looks like an update of Zod",
 } as const;
 

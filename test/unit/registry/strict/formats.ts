@@ -3,10 +3,9 @@ import { generateAvroChange } from "./avro-changes.ts";
 import type { Change } from "./change.ts";
 import { createJsonChanges } from "./json-changes.ts";
 import { libraries } from "./json-libraries.ts";
-import { generateProtobufChange } from "./protobuf-changes.ts";
 
 /** The generator of changes for each format. */
-export const formats: Record<string, (random: Random) => Change> = { Protobuf: generateProtobufChange };
+export const formats: Record<string, (random: Random) => Change> = {};
 for (const encoding of ["datum", "container", "json", "plain-json"] as const) {
   formats[`Avro ${encoding}`] = (random) => generateAvroChange(encoding, random);
 }

@@ -3,13 +3,11 @@
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { protobufIncompatibilities } from "../../../../src/cli/schema/evolution/protobuf.ts";
 import { check, choices } from "../../../support/property.ts";
 import { seeded } from "../../../support/random.ts";
 import { type Exception, exceptions } from "./change.ts";
 import { deploy } from "./deployment.ts";
 import { formats } from "./formats.ts";
-import { generateProtobufChange } from "./protobuf-changes.ts";
 
 const runs = 600;
 
@@ -41,11 +39,10 @@ test("the exceptions are the rows of the manual's table", () => {
 
 test.each<[Exception, string]>([
   ["omittedRule", "Zod"],
-  ["defaultValue", "Protobuf"],
+  ["defaultValue", "Avro datum"],
   ["replacedField", "Avro datum"],
   ["undeclaredField", "Valibot"],
   ["overlappingUnion", "Zod"],
-  ["otherMessage", "Protobuf"],
   ["zodUpdate", "JSON Schema"],
 ])("the exception %s is still needed for %s", async (exception, format) => {
   for (let seed = 0; seed < 5_000; seed++) {
@@ -55,15 +52,4 @@ test.each<[Exception, string]>([
     }
   }
   expect.fail("no change of this kind misreads a message, so delete its row");
-});
-
-test("the CLI finds in .proto files every break that registerSchema finds in their descriptors", async () => {
-  const property = fc.asyncProperty(choices, async (createRandom) => {
-    const change = generateProtobufChange(createRandom());
-    const [before, after] = change.sources;
-    if ((await deploy(change)).verdict === "refused") {
-      expect(protobufIncompatibilities(after, before), change.description).not.toEqual([]);
-    }
-  });
-  await check(property, runs / 3);
 });

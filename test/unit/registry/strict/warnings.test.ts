@@ -1,16 +1,11 @@
 // What strict registration says when it cannot tell, and the safe deployments for which it says nothing.
 
-import { create, createFileRegistry, type DescMessage } from "@bufbuild/protobuf";
-import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { z } from "zod";
 import * as mini from "zod/mini";
-import { parseProto } from "../../../../src/cli/protobuf-source.ts";
-import { protobufIncompatibilities } from "../../../../src/cli/schema/evolution/protobuf.ts";
 import { type AvroEncoding, avro } from "../../../../src/entries/avro.ts";
 import { connect, type Danube, json, registerSchema, type Schema, text } from "../../../../src/entries/main.ts";
-import { protobuf } from "../../../../src/entries/protobuf.ts";
 import { type EmbeddedBroker, startBroker } from "../../../../src/entries/testing.ts";
 
 type Release = (subject: string) => Schema<never, unknown>;
@@ -55,18 +50,7 @@ const record =
   (type: unknown, encoding: AvroEncoding = "datum", doc?: string): Release =>
   (subject) =>
     avro(subject, { schema: { type: "record", name: "Order", doc, fields: [{ name: "due", type }] }, encoding });
-const proto =
-  (source: string, name = "Order"): Release =>
-  (subject) => {
-    const file = parseProto(`syntax = "proto3"; ${source}`);
-    return protobuf(
-      subject,
-      createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage(name) as DescMessage,
-    );
-  };
 const decimal = { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 };
-const states = (values: string) => proto(`message Order { State due = 1; } enum State { NONE = 0; ${values} }`);
-const search = (fields: string) => proto(`message Order { string id = 1; } message Search { ${fields} }`);
 
 test.each<[string, Release, Release]>([
   ["a number becomes a date", zod(z.number()), zod(z.date())],
@@ -81,11 +65,8 @@ test.each<[string, Release, Release]>([
   ["a long becomes a double", record("long"), record("double")],
   ["an int is declared a date", record("int"), record({ type: "int", logicalType: "date" })],
   ["a string becomes bytes in JSON", record("string", "json"), record("bytes", "json")],
-  ["an enum value is renamed", states("PAID = 1;"), states("SETTLED = 1;")],
-  ["a bool becomes an enum", proto("message Order { bool due = 1; }"), states("NO = 1; YES = 2;")],
-  ["a field of another message moves", search("int32 due = 1;"), search("int32 due = 2;")],
 ])("warns once if %s, and not for the repeated deployment or the rollback", async (_, before, after) => {
-  expect(await deployAll(before, after, after, before)).toEqual(["", oneWarning("(due|PAID)"), "", ""]);
+  expect(await deployAll(before, after, after, before)).toEqual(["", oneWarning("due"), "", ""]);
 });
 
 test.each<[string, Release, Release]>([
@@ -99,9 +80,6 @@ test.each<[string, Release, Release]>([
   ["a long is declared a timestamp", record("long"), record({ type: "long", logicalType: "timestamp-millis" })],
   ["an int becomes a double", record("int"), record("double")],
   ["a string becomes bytes", record("string"), record("bytes")],
-  ["an enum value is appended", states("PAID = 1;"), states("PAID = 1; LOST = 2;")],
-  ["an enum value gains an alias", states("PAID = 1;"), states("option allow_alias = true; PAID = 1; SETTLED = 1;")],
-  ["a field of another message is renamed", search("int32 page = 1;"), search("int32 page_number = 1;")],
   [
     "a hand-written schema gains a format, which is not enforced",
     (s) => json(s, { schema: { type: "string" } }),
@@ -116,45 +94,8 @@ test.each<[string, Release, Release, string]>([
   ["nullable bytes become a decimal", record(["null", "bytes"]), record(["null", decimal]), "read as null or decimal"],
   ["a decimal becomes a string", record(decimal), record("string"), "written as decimal"],
   ["a decimal becomes bytes", record(decimal, "json"), record("bytes", "json"), "written as decimal"],
-  ["an enum value is inserted", states("PAID = 1;"), states("NEW = 1; PAID = 2;"), "PAID was 1, and is 2 now"],
-  [
-    "a field moves",
-    proto("message Order { int32 due = 1; }"),
-    proto("message Order { int32 due = 2; }"),
-    '"due" was field 1',
-  ],
-  [
-    "a field of another message becomes narrower",
-    search("int64 page = 1;"),
-    search("int32 page = 1;"),
-    "read as int32",
-  ],
 ])("refuses if %s", async (_, before, after, reason) => {
   expect(await deployAll(before, after)).toEqual(["", expect.stringMatching(`^SCHEMA_INCOMPATIBLE: .*${reason}`)]);
-});
-
-test("is silent if the code generator's own types change", async () => {
-  const generated =
-    (number: number): Release =>
-    (subject) => {
-      const features = `syntax = "proto2"; package google.protobuf; message Features { optional int32 a = ${number}; }`;
-      const file = parseProto('import "features.proto"; message Order {}', () => features);
-      return protobuf(
-        subject,
-        createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage("Order") as DescMessage,
-      );
-    };
-  expect(await deployAll(generated(1), generated(2))).toEqual(["", ""]);
-  const [before = "", after = ""] = [1, 2].map((number) => generated(number)("s").definition);
-  expect(protobufIncompatibilities(after, before)).toEqual([]);
-});
-
-test("warns if the published message is renamed and changed, but not if it is only renamed", async () => {
-  const before = proto("message Placed { Line line = 1; int64 due = 2; } message Line {} message Search {}", "Placed");
-  const renamed = (type: string) =>
-    proto(`message Order { Item line = 1; ${type} due = 2; } message Item {} message Search {}`);
-  expect(await deployAll(before, renamed("int32"))).toEqual(["", oneWarning("Placed: the message is gone")]);
-  expect(await deployAll(before, renamed("int64"))).toEqual(["", ""]);
 });
 
 test("warns about a schema from another copy of the package", async () => {
@@ -165,33 +106,17 @@ test("warns about a schema from another copy of the package", async () => {
   expect(await deployAll(number, date)).toEqual(["", oneWarning("due")]);
 });
 
-test("warns if a Timestamp becomes a Duration", async () => {
-  const wellKnown =
-    (type: string): Release =>
-    (subject) => {
-      const imported = `syntax = "proto3"; package google.protobuf; message ${type} { int64 seconds = 1; } message Any {}`;
-      const file = parseProto(
-        `import "a.proto"; message Order { optional google.protobuf.${type} due = 1; }`,
-        () => imported,
-      );
-      return protobuf(
-        subject,
-        createFileRegistry(create(FileDescriptorSetSchema, { file })).getMessage("Order") as DescMessage,
-      );
-    };
-  expect(await deployAll(wellKnown("Timestamp"), wellKnown("Duration"))).toEqual(["", oneWarning("due")]);
-});
-
 test("warns once of a new break with a version that the latest one has already broken with", async () => {
   const subject = crypto.randomUUID();
-  const release = (fields: string) => proto(`message Order { ${fields} }`)(subject);
-  await registerSchema(danube, release("int64 cents = 1; string email = 2;"));
-  await registerSchema(danube, release("int32 cents = 1;"), { strict: false });
+  const release = (fields: z.ZodRawShape) => json(subject, { schema: z.object(fields) });
+  await registerSchema(danube, release({ cents: z.number(), code: z.string().optional() }));
+  await registerSchema(danube, release({ cents: z.number().min(0) }), { strict: false });
+  const [a, code] = [z.boolean().optional(), z.number().optional()];
   const results: string[] = [];
-  for (const fields of ["bool a = 3;", "string coupon = 2;", "string coupon = 2; bool b = 4;"]) {
-    results.push(await deploy(release(`int32 cents = 1; ${fields}`)));
+  for (const fields of [{ a }, { code }, { code, a }]) {
+    results.push(await deploy(release({ cents: z.number().min(0), ...fields })));
   }
-  expect(results).toEqual(["", oneWarning("version 1: Order, field 2: [^;]*coupon"), ""]);
+  expect(results).toEqual(["", oneWarning("version 1: code"), ""]);
 });
 
 test("does not repeat a warning for later changes, but compares with older versions", async () => {
