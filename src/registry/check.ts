@@ -1,19 +1,15 @@
 import { checkBoolean, checkOneOf, checkOptions, checkString } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
-import { type SchemaType, schemaTypes } from "../schema/schema.ts";
+import { checkSchemaType, hasDefinition } from "../schema/schema.ts";
 import type { CheckOptions, Compatibility, DefinitionOptions, RegisterOptions, ValidationOptions } from "./schemas.ts";
 
 // Argument validation for registry calls, done before any I/O.
 
-export function needsDefinition(type: SchemaType): boolean {
-  return type === "avro" || type === "json_schema" || type === "protobuf";
-}
-
 function checkDefinition(options: DefinitionOptions, extraKeys: readonly string[]): void {
   checkOptions("the options", options, ["type", "definition", ...extraKeys]);
-  checkOneOf("type", options.type, schemaTypes);
+  checkSchemaType("type", options.type);
   const { type, definition } = options;
-  if (needsDefinition(type) && (definition === undefined || definition === "")) {
+  if (hasDefinition(type) && (definition === undefined || definition === "")) {
     throw optionError("definition", `is required for type "${type}"`);
   }
   if (definition !== undefined && (typeof definition !== "object" || definition === null)) {

@@ -3,8 +3,7 @@ import { normalizeAvro } from "./avro/canonical-form.ts";
 import { readExact, writeExact } from "./exact-json.ts";
 import type { SchemaType } from "./schema.ts";
 
-// Brokers list the versions of a subject with fingerprints instead of definitions, and reading a definition requires a
-// cluster-wide schema permission. The client therefore finds a version by computing the same fingerprint as the broker.
+// Brokers identify a version by the fingerprint of its definition, and add no version for a fingerprint that they know.
 
 /**
  * Computes the fingerprint that brokers assign to a definition. Returns `undefined` if the definition is invalid or Web
@@ -24,9 +23,6 @@ export async function fingerprintOf(type: SchemaType, definition: string): Promi
 
 /** The canonical text that brokers hash. Throws for an invalid definition. */
 export function toCanonicalText(type: SchemaType, definition: string): string {
-  if (type === "protobuf") {
-    return definition;
-  }
   const schema = readExact(definition);
   return writeExact(type === "avro" ? normalizeAvro(schema, undefined) : schema);
 }

@@ -1,3 +1,4 @@
+import { utf8 } from "../lib/bytes.ts";
 import {
   checkBoolean,
   checkFunction,
@@ -11,9 +12,24 @@ import {
 import { optionError } from "../lib/error-details.ts";
 
 /** The type of a schema definition in the registry. */
-export type SchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
+export type SchemaType = "bytes" | "string" | "number" | "avro" | "json_schema";
 
-export const schemaTypes: readonly SchemaType[] = ["bytes", "string", "number", "avro", "json_schema", "protobuf"];
+export const schemaTypes: readonly SchemaType[] = ["bytes", "string", "number", "avro", "json_schema"];
+
+/** Whether the subjects of this type have definitions. The others have only one version. */
+export function hasDefinition(type: string): boolean {
+  return type === "avro" || type === "json_schema";
+}
+
+export function checkSchemaType(name: string, type: unknown): asserts type is SchemaType {
+  if (type === "protobuf") {
+    throw optionError(
+      name,
+      'cannot be "protobuf", which the registry does not have; use "bytes", without a definition',
+    );
+  }
+  checkOneOf(name, type, schemaTypes);
+}
 
 /**
  * Selects the schema version that a producer attaches to its messages.
@@ -79,7 +95,7 @@ export interface Schema<T, Decoded = T> {
   readonly decodeWith?: ((definition: string) => (bytes: Uint8Array) => unknown) | undefined;
   /** The schema type in the registry. Default: `"bytes"`. */
   readonly type?: SchemaType | undefined;
-  /** The Avro, JSON Schema or Protobuf definition to register. The other schema types have no definition. */
+  /** The Avro or JSON Schema definition to register. The other schema types have no definition. */
   readonly definition?: string | undefined;
   /**
    * Whether decoding requires the exact definition that a payload was written with, as in Avro. This setting applies
@@ -153,14 +169,20 @@ export function checkSchemaArguments(
   checkRegister(options.register);
 }
 
-/**
- * Validates a subject name. The name must not start or end with a slash, because brokers drop such a slash when they
- * store the subject, and topics would then not find the subject.
- */
+const maxSubjectBytes = 255;
+
+/** Validates a subject name by the registry's rules. */
 export function checkSubject(subject: unknown): asserts subject is string {
   checkNonEmptyString("subject", subject);
-  if (/^\/|\/$/.test(subject)) {
-    throw optionError("subject", `must not start or end with a slash, received ${describe(subject)}`);
+  if (/^_|\/|\.\.|[\p{White_Space}\p{Cc}]/u.test(subject)) {
+    throw optionError(
+      "subject",
+      `must not start with "_", or contain "/", "..", white space or control characters; received ${describe(subject)}`,
+    );
+  }
+  const { length } = utf8.encode(subject);
+  if (length > maxSubjectBytes) {
+    throw optionError("subject", `must have at most ${maxSubjectBytes} bytes; received ${length}`);
   }
 }
 
@@ -216,7 +238,7 @@ export function checkRegistryProperties(schema: Schema<never, unknown>): void {
   checkVersion(version);
   checkRegister(register);
   if (type !== undefined) {
-    checkOneOf("schema.type", type, schemaTypes);
+    checkSchemaType("schema.type", type);
   }
   if (definition !== undefined) {
     checkNonEmptyString("schema.definition", definition);

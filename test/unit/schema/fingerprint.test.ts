@@ -22,7 +22,6 @@ const seen: [SchemaType, string, string, string][] = [
   ["avro", "a logical type on the wrong underlying type", '{"type":"record","name":"R","fields":[{"name":"a","type":{"type":"string","logicalType":"date"}}]}', "1b4b1081b05eb0da"],
   ["avro", "an unknown logical type", '{"type":"record","name":"R","fields":[{"name":"a","type":{"type":"array","items":"int","logicalType":"set"}}]}', "5aa084be40c19306"],
   ["avro", "a logical type on a nested type object", '{"type":"record","name":"R","fields":[{"name":"a","type":{"type":{"type":"long"},"logicalType":"timestamp-millis"}}]}', "1487b859a07d5967"],
-  ["protobuf", "source text", 'syntax = "proto3";  message A { double a = 1; }', "38e369fee6dfaa62"],
 ];
 
 test.each(seen)("matches the broker's %s fingerprint: %s", async (type, _, definition, digits) => {
