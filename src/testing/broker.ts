@@ -12,6 +12,7 @@ import type { RequestedProducer } from "./topics/producer-request.ts";
 import { rewindLog } from "./topics/rewind-log.ts";
 import { loadTopic, type ProducerEntry, type Topic, type UnloadCause } from "./topics/topic.ts";
 import { createTopicRecord } from "./topics/topic-record.ts";
+import { notServedError } from "./versions/errors.ts";
 import { hasFeature } from "./versions/features.ts";
 
 /**
@@ -24,7 +25,7 @@ export interface Broker {
   readonly metrics: MetricsRegistry | undefined;
   /** The length of each log that a query has opened, by topic. Used only by the bug `log-query-opens-stale-log`. */
   readonly staleLogs: Map<string, number>;
-  /** The topic name of each producer whose topic was deleted. A standalone broker does not unregister them. */
+  /** The topic name of each producer whose topic was deleted. An old standalone broker does not unregister them. */
   readonly staleProducers: Map<bigint, string>;
   /** Returns the log that an admin query reads, which is empty unless this broker serves the topic. */
   openLog(topic: string): Topic["log"];
@@ -39,6 +40,8 @@ export interface Broker {
   /** Adds a consumer to a loaded topic and returns its ID. Consumers never create topics. */
   join(topic: string, join: (topic: Topic) => Promise<bigint>): Promise<bigint>;
   findConsumer(id: bigint): ConsumerEntry | undefined;
+  /** Does nothing for an unknown ID. */
+  closeConsumer(id: bigint): void;
   /** Returns the lock of a consumer's topic. */
   lockOf(consumerId: bigint): Topic["lock"] | undefined;
 }
@@ -50,6 +53,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
   const comparesDispatch = hasFeature(version, "dispatchCompared");
   const softDispatch = hasFeature(version, "softDispatch");
   const checksProducerTopic = hasFeature(version, "producerTopicCheck");
+  const hasOldRouting = hasFeature(version, "oldRouting");
   // Versions whose CreateProducer request has `reliableOptions` use an older error message.
   const wrongBrokerMessage = hasFeature(version, "reliableOptions")
     ? "The topic exist on the namespace but it is served by another broker, redo the Lookup request"
@@ -69,7 +73,8 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
       staleLogs.delete(record.name);
       rewindLog(record, staleLength, "log-query-opens-stale-log", observer);
     }
-    const topic = loadedTopics.get(record.name) ?? loadTopic(record, clusterContext, index, metrics);
+    const topic =
+      loadedTopics.get(record.name) ?? loadTopic(record, clusterContext, index, metrics, (id) => consumers.delete(id));
     loadedTopics.set(record.name, topic);
     return topic;
   }
@@ -93,6 +98,9 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
 
   /** Returns a topic that this broker serves. A missing topic is created only if `request` holds a producer request. */
   function resolveTopic(name: string, request: RequestedProducer | undefined): Topic {
+    if (metadata.deletingTopics.has(name)) {
+      throw new ConnectError(`topic ${name} is being deleted, retry in a moment`, Code.Unavailable);
+    }
     const topic = findLocalTopic(name);
     if (topic) {
       return topic;
@@ -197,7 +205,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
       loadedTopics.delete(name);
       for (const id of topic?.producers.keys() ?? []) {
         producers.delete(id);
-        if (standalone && cause === "deleted") {
+        if (hasOldRouting && standalone && cause === "deleted") {
           staleProducers.set(id, name);
         }
       }
@@ -224,7 +232,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
       const dispatchDiffers = typeof dispatch !== "string" && topic.record.reliable !== dispatch.reliable;
       if (dispatchDiffers && comparesDispatch && !(softDispatch && topic.record.reliable)) {
         const message = softDispatch
-          ? `Producer requested reliable dispatch, but topic '${name}' is non-reliable.`
+          ? `Producer requested reliable dispatch, but topic '${name}' is non-reliable. Recreate the topic with a reliable intent (e.g. --intent event_stream) or drop the reliable flag.`
           : "Producer requested dispatch strategy does not match topic strategy";
         throw errors.create(message, Code.FailedPrecondition);
       }
@@ -243,6 +251,9 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     publish(message) {
       const { producerId, topicName } = message.msgId ?? panic("Message ID cannot be None");
       const producerTopic = producers.get(producerId)?.record.name ?? staleProducers.get(producerId);
+      if (!producerTopic && !hasOldRouting && metadata.topics.has(topicName)) {
+        throw notServedError(topicName);
+      }
       if (!producerTopic) {
         throw new ConnectError(`The producer with id ${producerId} does not exist`, Code.NotFound);
       }
@@ -263,7 +274,9 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
         );
       }
       if (topic.draining) {
-        throw publishError(`Topic ${topicName} is draining or closed; retry lookup/moved`);
+        throw hasOldRouting
+          ? publishError(`Topic ${topicName} is draining or closed; retry lookup/moved`)
+          : notServedError(topicName);
       }
       const reason = topic.schema.findRejectionReason(message);
       if (reason !== undefined) {
@@ -285,6 +298,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
       return id;
     },
     findConsumer: (id) => consumers.get(id)?.findConsumer(id),
+    closeConsumer: (id) => consumers.get(id)?.closeConsumer(id),
     lockOf: (id) => consumers.get(id)?.lock,
   };
 }

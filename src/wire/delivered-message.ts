@@ -47,8 +47,8 @@ export function compact(message: DeliveredMessage): void {
 const idPartsCache = { producerId: 0n, producer: "0", publishTime: 0, time: "0" };
 
 /**
- * Returns a message ID that is stable across redeliveries, since brokers do not mark redelivered messages. The offset
- * alone is not unique, because offsets restart when a topic's log is lost. The ID therefore also includes the producer
+ * Returns a message ID that is stable across redeliveries, since a delivery count restarts when the topic moves. The
+ * offset alone is not unique, because offsets restart when a topic's log is lost. The ID therefore also includes the producer
  * ID, publish time and request ID.
  */
 export function idOf({ msgId, publishTime, requestId }: DeliveredMessage): string {
@@ -95,7 +95,7 @@ function readVarint(encoded: Uint8Array, start: number, end: number): number {
 }
 
 /** The highest field numbers that the generated tables know. Newer brokers add fields after them. */
-const lastMessageField = 10;
+const lastMessageField = 11;
 const lastIdField = 5;
 
 /** Returns the offset after the field at `start`, or -1 if it is malformed or its number is not above `lastKnown`. */
@@ -257,6 +257,12 @@ function decodeFast(encoded: Uint8Array): DeliveredMessage | undefined {
         break;
       case 0x52:
         result.routingKey = stringField.read(encoded.subarray(start, end), "");
+        break;
+      case 0x58:
+        if (value >= 2 ** 32) {
+          return undefined;
+        }
+        result.deliveryCount = value;
         break;
       default:
         return undefined;

@@ -81,6 +81,7 @@ export class BrokerNodes {
   }
 
   async move(record: TopicRecord, nextOwner: number | undefined): Promise<void> {
+    record.isMoving = true;
     for (const topic of this.all.flatMap(({ broker }) => broker.loadedTopics.get(record.name) ?? [])) {
       topic.draining = true;
     }
@@ -93,22 +94,26 @@ export class BrokerNodes {
     for (const { broker } of this.all) {
       broker.unload(record.name);
     }
+    record.isMoving = false;
     record.secondOwner = undefined;
     this.#assign(record, nextOwner);
   }
 
-  /**
-   * Moves a reliable topic to another broker. It loses its owner if it is non-reliable, the others are drained, or the
-   * leader has not ranked them.
-   */
+  /** Moves a topic to another broker. It loses its owner if the others are drained, or the leader has not ranked them. */
   unload(record: TopicRecord): Promise<void> {
     const hasOthers = this.running().some(({ broker }) => broker.index !== record.owner);
     const nextOwner = hasOthers ? this.#findLeastLoaded(record.owner) : record.owner;
-    return this.move(record, record.reliable && this.membership.hasRanking() ? nextOwner : undefined);
+    const canMove = record.reliable || !hasFeature(this.#options.version, "oldRouting");
+    return this.move(record, canMove && this.membership.hasRanking() ? nextOwner : undefined);
   }
 
   /** Unloads a topic from every broker that serves it, without assigning another owner. */
   remove(record: TopicRecord): void {
+    const { standalone, version, loadMs, dispatch } = this.#options;
+    if (!standalone && !hasFeature(version, "oldRouting")) {
+      this.#metadata.deletingTopics.add(record.name);
+      dispatch.timers.schedule(loadMs, () => this.#metadata.deletingTopics.delete(record.name));
+    }
     record.owner = undefined;
     record.secondOwner = undefined;
     for (const { broker } of this.all) {

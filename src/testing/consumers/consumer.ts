@@ -1,12 +1,12 @@
 import { now } from "../../lib/time.ts";
-import type { LogEntry } from "./stored-message.ts";
+import type { LogEntry, QueuedEntry } from "./stored-message.ts";
 
-/** A consumer and its delivery queue. The subscription remembers the consumer by name until the topic is unloaded. */
+/** A consumer and its delivery queue. The subscription remembers the consumer by name until it is closed or expires. */
 export interface Consumer {
   readonly id: bigint;
   readonly name: string;
   /** Key patterns of a KeyShared consumer. An empty list matches all keys. */
-  readonly keyFilters: readonly string[];
+  keyFilters: readonly string[];
   /**
    * Whether the consumer counts as connected. A consumer is connected from its Subscribe call until the client closes
    * the stream. In Danube 0.17 or later, it is not connected until the stream opens.
@@ -18,8 +18,12 @@ export interface Consumer {
   disconnectedMs(): number;
   /** Duration of the longest disconnection, including the current one. */
   maxDisconnectedMs(): number;
+  /** Milliseconds since the last sign of life: an open stream, a Subscribe or a HealthCheck. */
+  idleMs(): number;
+  /** Records a HealthCheck. */
+  keepAlive(): void;
   /** Queues a message. Returns `false` if `capacity` messages are already unread. */
-  offer(entry: LogEntry, capacity: number): boolean;
+  offer(entry: QueuedEntry, capacity: number): boolean;
   /** Resolves when a message is read or the client disconnects. */
   waitForChange(): Promise<void>;
   /** Number of queued messages that the stream has not read yet. */
@@ -34,32 +38,37 @@ export interface Consumer {
   resume(): void;
   /** Opens a stream and ends the previous one. */
   attach(): Attachment;
-  /** Handles a topic unload. Unless `endsStream` is set, the stream stays open but delivers nothing. */
+  /** Handles the removal of the consumer or its subscription. Unless `endsStream` is set, the stream stays open but delivers nothing. */
   remove(endsStream: boolean): void;
 }
 
 /** The consumer's side of a ReceiveMessages call. */
 export interface Attachment {
   /** Resolves to the next message, or to `undefined` when the stream has ended. */
-  next(): Promise<LogEntry | undefined>;
+  next(): Promise<QueuedEntry | undefined>;
   /** Handles a client disconnect. Returns `false` if this stream had already ended or been replaced. */
   detach(): boolean;
 }
 
-/** Creates a consumer. If `requiresStream` is set, the consumer is inactive until its stream is open. */
+/**
+ * Creates a consumer. If `requiresStream` is set, the consumer is inactive until its stream is open. `onDisconnected`
+ * is called whenever it loses its stream.
+ */
 export function createConsumer(
   id: bigint,
   name: string,
   keyFilters: readonly string[],
   requiresStream: boolean,
+  onDisconnected: () => void,
 ): Consumer {
-  const unread: LogEntry[] = [];
+  const unread: QueuedEntry[] = [];
   let readCount = 0;
   let activeStream: { end(): void } | undefined;
   const initialDisconnectedAt = () => (requiresStream ? now() : undefined);
   let disconnectedAt: number | undefined = initialDisconnectedAt();
   const disconnectedMs = () => (disconnectedAt === undefined ? 0 : now() - disconnectedAt);
   let maxDisconnectedMs = 0;
+  let checkedAt = Number.NEGATIVE_INFINITY;
   // `onQueued` is called when a message is queued, and `changeWaiters` when one is read.
   let onQueued = () => {};
   let changeWaiters: (() => void)[] = [];
@@ -80,6 +89,10 @@ export function createConsumer(
     isAttached: () => activeStream !== undefined,
     disconnectedMs,
     maxDisconnectedMs: () => Math.max(maxDisconnectedMs, disconnectedMs()),
+    idleMs: () => Math.min(disconnectedMs(), now() - checkedAt),
+    keepAlive() {
+      checkedAt = now();
+    },
     offer(entry, capacity) {
       if (unread.length >= capacity) {
         return false;
@@ -98,6 +111,7 @@ export function createConsumer(
       disconnectedAt = initialDisconnectedAt();
       activeStream?.end();
       notifyChange();
+      onDisconnected();
     },
     attach() {
       activeStream?.end();
@@ -128,6 +142,7 @@ export function createConsumer(
           stream.end();
           disconnectedAt = now();
           notifyChange();
+          onDisconnected();
           return true;
         },
       };

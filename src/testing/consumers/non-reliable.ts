@@ -46,6 +46,9 @@ export function createNonReliableSubscription(
     },
     redeliver: noop,
     onAttached() {},
+    onRemoved: (consumer) => void capacities.delete(consumer),
+    configure() {},
+    inFlightCount: () => 0,
     ack: noop,
     nack: noop,
     extend: async () => false,
@@ -56,10 +59,6 @@ export function createNonReliableSubscription(
     isFull: () => false,
     join: noop,
     stalledBy: () => undefined,
-    close() {
-      for (const consumer of consumers) {
-        consumer.remove(!faults.has("moved-stream-stays-open"));
-      }
-    },
+    close() {},
   };
 }

@@ -7,10 +7,16 @@ export interface LogEntry {
   readonly message: StreamMessage;
 }
 
+/** A message in the queue of a consumer. */
+export interface QueuedEntry extends LogEntry {
+  /** The number of this delivery. Omitted for a non-reliable message, which is delivered only once. */
+  readonly deliveryCount?: number;
+}
+
 /** Encodes a message for delivery, adding its offset. */
-export function encodeForDelivery({ offset, message }: LogEntry): Uint8Array {
+export function encodeForDelivery({ offset, message }: LogEntry, deliveryCount: number): Uint8Array {
   const msgId = { ...(message.msgId as NonNullable<StreamMessage["msgId"]>), topicOffset: offset };
-  return toBinary(StreamMessageSchema, { ...message, msgId });
+  return toBinary(StreamMessageSchema, { ...message, msgId, deliveryCount });
 }
 
 /** Returns a copy of the message with the checkpoint as an attribute. */

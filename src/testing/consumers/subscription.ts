@@ -15,6 +15,9 @@ export interface DispatchSettings {
   readonly faults: ReadonlySet<BrokerFault>;
 }
 
+/** The settings that an administrator can change for one subscription. */
+export type SubscriptionSettings = Pick<DispatchSettings, "maxUnacked" | "redelivery">;
+
 /** A consumer and its subscription. */
 export interface ConsumerEntry {
   readonly consumer: Consumer;
@@ -36,6 +39,12 @@ export interface Subscription {
   redeliver(consumer: Consumer): Promise<void>;
   /** Called when a consumer opens its stream. */
   onAttached(consumer: Consumer): void;
+  /** Called after a consumer has been removed from `consumers`. */
+  onRemoved(consumer: Consumer): void;
+  /** Applies new settings, also to the messages that are in flight. */
+  configure(settings: SubscriptionSettings): void;
+  /** Returns the number of messages that occupy the window. */
+  inFlightCount(): number;
   ack(offset: bigint): Promise<void>;
   nack(offset: bigint, delayMs: number, reason: string | undefined): Promise<void>;
   /** Extends a message's ack deadline. Returns whether the message is unacknowledged. */
@@ -54,6 +63,6 @@ export interface Subscription {
   join(): Promise<void>;
   /** Returns the bug that currently prevents deliveries, if any. */
   stalledBy(): BrokerFault | undefined;
-  /** Stops dispatching and disconnects the consumers, for example when the topic is unloaded. */
+  /** Stops dispatching. The caller disconnects the consumers. */
   close(): void;
 }

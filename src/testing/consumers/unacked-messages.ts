@@ -35,12 +35,16 @@ export interface UnackedMessages {
   extend(offset: bigint, extensionMs: number): boolean;
   /** Requeues a consumer's messages for immediate redelivery. If `consumer` is `undefined`, requeues all messages. */
   release(consumer: Consumer | undefined): void;
+  /** Applies another policy. A failed message becomes dead, or is revived, according to the new limit. */
+  reconfigure(redelivery: RedeliverySettings, maxDeliveries: number): void;
 }
 
 /**
  * Creates a tracker for unacknowledged messages. A message that fails after `maxDeliveries` deliveries becomes dead.
  */
-export function createUnackedMessages(redelivery: RedeliverySettings, maxDeliveries: number): UnackedMessages {
+export function createUnackedMessages(initialRedelivery: RedeliverySettings, initialLimit: number): UnackedMessages {
+  let redelivery = initialRedelivery;
+  let maxDeliveries = initialLimit;
   const messages = new Map<bigint, UnackedMessage>();
   const counts = { unsent: 0, sent: 0, dead: 0 };
 
@@ -116,6 +120,17 @@ export function createUnackedMessages(redelivery: RedeliverySettings, maxDeliver
         if (message.state !== "dead" && (consumer === undefined || message.consumer === consumer)) {
           setState(message, "unsent");
           message.dueAt = 0;
+        }
+      }
+    },
+    reconfigure(newRedelivery, newLimit) {
+      redelivery = newRedelivery;
+      maxDeliveries = newLimit;
+      const latest = now() + redelivery.delayMs(1, Number.POSITIVE_INFINITY);
+      for (const message of messages.values()) {
+        if (message.state !== "sent") {
+          message.dueAt = message.state === "dead" ? 0 : Math.min(message.dueAt, latest);
+          setState(message, message.deliveries >= maxDeliveries ? "dead" : "unsent");
         }
       }
     },

@@ -15,6 +15,7 @@ export const rpcNames: readonly string[] = Object.keys({
   ExtendVisibility: true,
   ReportProgress: true,
   CancelTaskTree: true,
+  CloseConsumer: true,
   RegisterSchema: true,
   GetSchema: true,
   GetLatestSchema: true,

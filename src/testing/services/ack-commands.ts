@@ -4,6 +4,7 @@ import type { Subscription } from "../consumers/subscription.ts";
 import { panic } from "../lib/panic.ts";
 import type { ClusterContext } from "../state/cluster-context.ts";
 import type { Topic } from "../topics/topic.ts";
+import { notServedError } from "../versions/errors.ts";
 import { hasFeature } from "../versions/features.ts";
 
 /** The fields that identify a message in Ack, Nack and ExtendVisibility requests. */
@@ -42,7 +43,22 @@ export function queueCommand(
   );
 }
 
-export function createMessageFinder(broker: Broker, { version, resolveTopicName }: ClusterContext): FindMessage {
+/** The error of a consumer's call for a topic that the broker has not loaded. */
+export function unloadedTopicError(
+  { version, metadata }: ClusterContext,
+  topic: string,
+  operation: string,
+): ConnectError {
+  if (hasFeature(version, "oldRouting")) {
+    return new ConnectError(`Error ${operation}: Topic ${topic} not found in registry`, Code.Internal);
+  }
+  return metadata.topics.has(topic)
+    ? notServedError(topic)
+    : new ConnectError(`topic ${topic} does not exist`, Code.NotFound);
+}
+
+export function createMessageFinder(broker: Broker, clusterContext: ClusterContext): FindMessage {
+  const { version, resolveTopicName } = clusterContext;
   const rejectsMissingId = hasFeature(version, "rejectsMissingId");
   const resolveName = hasFeature(version, "topicPaths") ? resolveTopicName : (name: string) => name;
 
@@ -57,10 +73,12 @@ export function createMessageFinder(broker: Broker, { version, resolveTopicName 
     const { topicName: requestedName, topicOffset: offset } = msgId ?? throwMissingId();
     const topicName = resolveName(requestedName);
     const topic = broker.loadedTopics.get(topicName);
-    const subscription = topic?.subscriptions.get(subscriptionName);
-    if (!topic || !subscription) {
-      const reason = topic ? "Subscription not found" : `Topic ${topicName} not found in registry`;
-      throw new ConnectError(`Error ${operation}: ${reason}`, Code.Internal);
+    if (!topic) {
+      throw unloadedTopicError(clusterContext, topicName, operation);
+    }
+    const subscription = topic.subscriptions.get(subscriptionName);
+    if (!subscription) {
+      throw new ConnectError(`Error ${operation}: Subscription not found`, Code.Internal);
     }
     return { topic, subscription, offset };
   };

@@ -8,8 +8,8 @@ import type { RpcInterceptor } from "../server/middleware.ts";
 import { decode } from "../server/prost.ts";
 import type { ClusterContext } from "../state/cluster-context.ts";
 import { hasFeature, type Version } from "../versions/features.ts";
-import { createMessageFinder, queueCommand } from "./ack-commands.ts";
-import { joinTopic } from "./subscribe.ts";
+import { createMessageFinder, queueCommand, unloadedTopicError } from "./ack-commands.ts";
+import { checkInitialPosition, joinTopic } from "./subscribe.ts";
 
 const maxCheckpointBytes = 65_536;
 
@@ -25,7 +25,7 @@ export function registerConsumerService(
   { broker, clusterContext, intercept }: ConsumerServiceOptions,
 ): void {
   const { options, version } = clusterContext;
-  const { subscribe, nack, extendVisibility, reportProgress, cancelTaskTree } = ConsumerService.method;
+  const { subscribe, nack, extendVisibility, reportProgress, cancelTaskTree, closeConsumer } = ConsumerService.method;
   const findMessage = createMessageFinder(broker, clusterContext);
   const decodeSubscribe = createSubscribeDecoder(version);
   router.rpc({ ...subscribe, input: EmptySchema }, (bytes, context) =>
@@ -33,6 +33,7 @@ export function registerConsumerService(
       const request = decodeSubscribe(bytes);
       // Real brokers discard the request if the client has disconnected.
       context.signal.throwIfAborted();
+      checkInitialPosition(request, version);
       return {
         requestId: request.requestId,
         consumerId: await broker.join(request.topicName, (topic) =>
@@ -85,12 +86,20 @@ export function registerConsumerService(
       const name = clusterContext.resolveTopicName(topicName);
       const topic = broker.loadedTopics.get(name);
       if (!topic) {
-        throw new ConnectError(`Error cancelling task tree: Topic ${name} not found in registry`, Code.Internal);
+        throw unloadedTopicError(clusterContext, name, "cancelling task tree");
       }
       const evictedInFlight = await topic.lock.holdShared(topic.cancelTask(rootMsgId));
       return { requestId, cancelled: true, evictedInFlight };
     }),
   );
+  if (!hasFeature(version, "oldConsumers")) {
+    router.rpc(closeConsumer, ({ requestId, consumerId }, context) =>
+      intercept("CloseConsumer", context, () => {
+        broker.closeConsumer(consumerId);
+        return { requestId };
+      }),
+    );
+  }
 }
 
 /**

@@ -24,15 +24,16 @@ export function createReceiveHandler(
   intercept: RpcInterceptor,
 ): RequestHandler {
   const looksUpConsumerFirst = hasFeature(version, "topicScopedPermissions");
+  const countsDeliveries = !hasFeature(version, "oldConsumers");
 
   /**
    * Selects the error for a failed call. Danube versions with the `looksUpConsumerFirst` feature look up the consumer
-   * before they check permissions, so NOT_FOUND takes precedence over an injected PERMISSION_DENIED.
+   * before they check permissions, so an unknown ID takes precedence over an injected PERMISSION_DENIED.
    */
   function selectError(exchange: Exchange, reason: unknown): unknown {
     if (looksUpConsumerFirst && ConnectError.from(reason).code === Code.PermissionDenied) {
       try {
-        findConsumer(broker, exchange);
+        findConsumer(broker, version, exchange);
       } catch (error) {
         return error;
       }
@@ -41,36 +42,45 @@ export function createReceiveHandler(
   }
 
   return (exchange) => {
-    intercept("ReceiveMessages", exchange, () => openStream(broker, exchange, faults)).then(
-      (stream) => deliver(exchange, stream),
+    intercept("ReceiveMessages", exchange, () => openStream(broker, version, exchange, faults)).then(
+      (stream) => deliver(exchange, stream, countsDeliveries),
       // The status goes in the headers, because clients treat headers without a status as an open stream.
       (reason) => sendError(exchange, selectError(exchange, reason)),
     );
   };
 }
 
-function findConsumer(broker: Broker, exchange: Exchange): ConsumerEntry {
+function findConsumer(broker: Broker, version: Version, exchange: Exchange): ConsumerEntry {
   const { consumerId } = decodeRequest(exchange, receiveMessages.input.decode);
   const entry = broker.findConsumer(consumerId);
-  if (!entry) {
+  if (entry) {
+    return entry;
+  }
+  if (hasFeature(version, "oldRouting")) {
     throw new ConnectError(`The consumer with the id ${consumerId} does not exist`, Code.NotFound);
   }
-  return entry;
+  const message = `The consumer with the id ${consumerId} is not on this broker any more, subscribe again`;
+  throw new ConnectError(message, Code.Unavailable);
 }
 
-function openStream(broker: Broker, exchange: Exchange, faults: Faults): Attachment | Promise<Attachment> {
+function openStream(
+  broker: Broker,
+  version: Version,
+  exchange: Exchange,
+  faults: Faults,
+): Attachment | Promise<Attachment> {
   const unlocked = broker
     .lockOf(decodeRequest(exchange, receiveMessages.input.decode).consumerId)
     ?.waitForExclusiveRelease();
   if (unlocked) {
-    return unlocked.then(() => openStream(broker, exchange, faults));
+    return unlocked.then(() => openStream(broker, version, exchange, faults));
   }
   if (exchange.isEnded()) {
     // Discard the request, as Subscribe does. The client would not read this stream, and attaching it would end any
     // newer stream of the consumer.
     throw new ConnectError("the client disconnected", Code.Aborted);
   }
-  const { consumer, subscription } = findConsumer(broker, exchange);
+  const { consumer, subscription } = findConsumer(broker, version, exchange);
   const stream = consumer.attach();
   function detach(): void {
     if (stream.detach()) {
@@ -92,11 +102,12 @@ function openStream(broker: Broker, exchange: Exchange, faults: Faults): Attachm
   return stream;
 }
 
-async function deliver(exchange: Exchange, stream: Attachment): Promise<void> {
+async function deliver(exchange: Exchange, stream: Attachment, countsDeliveries: boolean): Promise<void> {
   // Send the headers before the first message, so that clients know that the stream is open.
   exchange.respond(grpcHeaders);
   for (let entry = await stream.next(); entry; entry = await stream.next()) {
-    if (!exchange.write(frameMessage(encodeForDelivery(entry))) && !exchange.isEnded()) {
+    const encoded = encodeForDelivery(entry, countsDeliveries ? (entry.deliveryCount ?? 1) : 0);
+    if (!exchange.write(frameMessage(encoded)) && !exchange.isEnded()) {
       await new Promise<void>((resolve) => (exchange.onSent = resolve));
     }
   }

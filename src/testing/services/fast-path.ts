@@ -70,6 +70,9 @@ export function createFastPathHandlers({
     }
     await broker.lockOf(id)?.waitForExclusiveRelease();
     const consumer = broker.findConsumer(id)?.consumer;
+    if (client === ClientType.Consumer) {
+      consumer?.keepAlive();
+    }
     const isKnown =
       client === ClientType.Producer ? broker.hasProducer(id) : consumer && (inactiveIsHealthy || consumer.isActive());
     return healthCheck.output.encode({ status: isKnown ? ClientStatus.OK : ClientStatus.CLOSE });

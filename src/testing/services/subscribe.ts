@@ -1,14 +1,21 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import {
   type ConsumerRequest,
+  ConsumerRequest_InitialPosition as InitialPosition,
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../../gen/danube/danube_api_pb.ts";
 import { untilAborted } from "../../lib/abort.ts";
-import { createConsumer } from "../consumers/consumer.ts";
-import { randomId } from "../lib/random-id.ts";
 import type { Topic } from "../topics/topic.ts";
 import type { BrokerFault, BrokerOptions } from "../types.ts";
 import { hasFeature, type Version } from "../versions/features.ts";
+
+/** Throws for an unknown initial position. Real brokers check it before they look for the topic. */
+export function checkInitialPosition({ initialPosition }: ConsumerRequest, version: Version): void {
+  const isKnown = (Object.values(InitialPosition) as number[]).includes(initialPosition);
+  if (!isKnown && !hasFeature(version, "oldConsumers")) {
+    throw new ConnectError(`unknown initial_position ${initialPosition}: use Latest or Earliest`, Code.InvalidArgument);
+  }
+}
 
 /** Implements Subscribe. Returns the ID of the named consumer, creating it if necessary. */
 export async function joinTopic(
@@ -19,9 +26,16 @@ export async function joinTopic(
   faults: ReadonlySet<BrokerFault>,
   signal: AbortSignal,
 ): Promise<bigint> {
-  const requiresStream = !faults.has("subscribe-counts-as-connected");
   const { consumerName, subscription: name, subscriptionType: type, keyFilters } = request;
-  const { subscriptions } = topic;
+  const { subscriptions, record } = topic;
+  const hasOldConsumers = hasFeature(version, "oldConsumers");
+  const startsAtOldest = request.initialPosition === InitialPosition.Earliest && !hasOldConsumers;
+  if (startsAtOldest && !record.reliable) {
+    throw new ConnectError(
+      `topic ${record.name} is non-reliable and keeps no history: initial position Earliest needs a reliable topic`,
+      Code.FailedPrecondition,
+    );
+  }
   if (faults.has("new-subscription-waits-for-publish")) {
     await topic.lock.waitForSharedRelease();
   }
@@ -33,22 +47,26 @@ export async function joinTopic(
   const existingConsumer = existingSubscription?.consumers.find((consumer) => consumer.name === consumerName);
   if (existingSubscription && existingConsumer) {
     existingConsumer.resume();
+    if (!hasOldConsumers) {
+      existingConsumer.keyFilters = keyFilters;
+    }
     if (faults.has("replay-goes-to-first-stream")) {
       await existingSubscription.redeliver(existingConsumer);
     }
     return existingConsumer.id;
   }
+  topic.closeExpiredConsumers();
   checkTopicLimits(topic, options);
   // The first consumer determines the subscription type. The type requested by later consumers is ignored.
   if (!existingSubscription && !isSupportedType(type, version)) {
     throw subscribeError(topic, "Should not get here");
   }
-  const subscription = existingSubscription ?? topic.subscribe(name, type);
+  const subscription = existingSubscription ?? topic.subscribe(name, type, startsAtOldest);
   const { consumers } = subscription;
   const { maxConsumersPerSubscription = 0 } = options;
   if (maxConsumersPerSubscription > 0 && consumers.length >= maxConsumersPerSubscription) {
     const counts = `Current: ${consumers.length}, Limit: ${maxConsumersPerSubscription}`;
-    const location = `on topic ${topic.record.name} subscription ${name}`;
+    const location = `on topic ${record.name} subscription ${name}`;
     throw subscribeError(topic, `Consumer limit per subscription reached ${location}. ${counts}`);
   }
   if (subscription.type === SubscriptionType.Exclusive && consumers.length > 0) {
@@ -59,9 +77,7 @@ export async function joinTopic(
     await topic.lock.holdExclusive(subscription.join(), untilAborted(signal));
     signal.throwIfAborted();
   }
-  const consumer = createConsumer(randomId(), consumerName, keyFilters, requiresStream);
-  topic.addConsumer(subscription, consumer);
-  return consumer.id;
+  return topic.addConsumer(subscription, consumerName, keyFilters).id;
 }
 
 function isSupportedType(type: SubscriptionType, version: Version): boolean {

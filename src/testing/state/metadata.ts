@@ -1,9 +1,11 @@
 import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
+import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import type { ResolvedPolicy } from "../consumers/failure-policy.ts";
 import type { LogEntry } from "../consumers/stored-message.ts";
 import type { TopicInlineSchema } from "../schema/inline-schema.ts";
 import { createSchemaStore, type SchemaStore } from "../schema/store.ts";
 import type { AcceptedMessage, TopicRetention } from "../types.ts";
+import { hasFeature, type Version } from "../versions/features.ts";
 import type { IntentSettings } from "./intents.ts";
 import type { StoredCursors } from "./stored-cursors.ts";
 
@@ -25,6 +27,8 @@ export interface TopicRecord {
   readonly intent: IntentSettings | undefined;
   /** Index of the broker that the topic is assigned to. */
   owner: number | undefined;
+  /** Whether the owner is handing the topic over. Lookups find no owner in that time. */
+  isMoving?: boolean;
   /** Another broker that the topic is assigned to. Set only with the bug `overlapping-creations-assign-twice`. */
   secondOwner?: number | undefined;
   /** The length of the log when the topic was last unloaded, or `undefined` if it has never been unloaded. */
@@ -40,6 +44,10 @@ export interface TopicRecord {
    * subscription that has had a consumer.
    */
   readonly policies: Map<string, ResolvedPolicy>;
+  /** The windows that an administrator has set, by subscription name. */
+  readonly windows: Map<string, number>;
+  /** Called with the name of a subscription whose policy or window has changed. */
+  readonly settingsWatchers: Set<(subscription: string) => void>;
   /**
    * The subscription cursors that are persisted in the cluster metadata. They lag behind the cursors in the log, but
    * survive if the log is lost.
@@ -61,47 +69,61 @@ export interface ClusterMetadata {
   readonly topics: Map<string, TopicRecord>;
   /** Topics that were deleted but are still served, because the deletion was sent to the wrong broker. */
   readonly orphanedTopics: Set<TopicRecord>;
+  /** The names of the deleted topics that their owner is still cleaning up. */
+  readonly deletingTopics: Set<string>;
   /** The cursors of deleted topics, by topic and subscription. Used only by the bug `deleted-topic-keeps-cursors`. */
   readonly leftoverCursors: Map<string, Map<string, bigint>>;
   readonly namespaces: Set<string>;
   readonly schemas: SchemaStore;
-  /**
-   * Returns the index of the broker that owns a topic. Like the real lookup, this can wrongly return the owner of
-   * another topic.
-   */
+  /** Returns the index of the broker that owns a topic. With `oldRouting`, it may be the owner of another topic. */
   findBroker(topic: string): number | undefined;
   /** Returns the sorted names of all topics that start with `topic`. */
   namesWithPrefix(topic: string): string[];
   /**
-   * Returns the partition names that real brokers report: `topic` itself if it exists, or otherwise all topics whose
-   * names start with `topic`.
+   * Returns `topic` itself if it exists, or otherwise its partitions. With `oldRouting`, every topic whose name starts
+   * with `topic` counts as a partition.
    */
   partitionsOf(topic: string): string[];
 }
 
-export function createMetadata(namespaces: readonly string[]): ClusterMetadata {
+export function createMetadata(namespaces: readonly string[], version: Version): ClusterMetadata {
   const topics = new Map<string, TopicRecord>();
   const orphanedTopics = new Set<TopicRecord>();
   const namesWithPrefix = (topic: string) => [...topics.keys()].filter((name) => name.startsWith(topic)).sort();
+  const matchesLoosely = hasFeature(version, "oldRouting");
+
+  function findOwner(topic: string): number | undefined {
+    const record = topics.get(topic);
+    return record?.isMoving ? undefined : record?.owner;
+  }
+
+  /**
+   * Picks the first assignment (by broker, then by name) whose path contains the name. A topic whose name is a prefix of
+   * another can therefore resolve to the other topic's broker.
+   */
+  function findOwnerBySubstring(topic: string): number | undefined {
+    let first: number | undefined;
+    for (const record of orphanedTopics.size > 0 ? [...topics.values(), ...orphanedTopics] : topics.values()) {
+      if (record.owner !== undefined && record.name.includes(topic)) {
+        first = Math.min(record.owner, record.secondOwner ?? record.owner, first ?? record.owner);
+      }
+    }
+    return first;
+  }
+
   return {
     topics,
     orphanedTopics,
+    deletingTopics: new Set(),
     leftoverCursors: new Map(),
     namespaces: new Set(["default", "system", ...namespaces]),
     schemas: createSchemaStore(),
-    findBroker(topic) {
-      // Like the real broker, pick the first assignment (by broker, then by name) whose path contains the name.
-      // A topic whose name is a prefix of another can therefore resolve to the other topic's broker.
-      let first: number | undefined;
-      for (const record of orphanedTopics.size > 0 ? [...topics.values(), ...orphanedTopics] : topics.values()) {
-        if (record.owner !== undefined && record.name.includes(topic)) {
-          first = Math.min(record.owner, record.secondOwner ?? record.owner, first ?? record.owner);
-        }
-      }
-      return first;
-    },
+    findBroker: matchesLoosely ? findOwnerBySubstring : findOwner,
     namesWithPrefix,
-    partitionsOf: (topic) => (topics.has(topic) ? [topic] : namesWithPrefix(topic)),
+    partitionsOf: (topic) =>
+      topics.has(topic)
+        ? [topic]
+        : namesWithPrefix(topic).filter((name) => matchesLoosely || withoutPartition(name) === topic),
   };
 }
 

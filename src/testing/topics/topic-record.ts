@@ -1,10 +1,11 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { requireKnownType } from "../schema/inline-schema.ts";
 import type { ClusterContext } from "../state/cluster-context.ts";
 import type { IntentSettings } from "../state/intents.ts";
 import { type ClusterMetadata, namespaceOf, type TopicRecord } from "../state/metadata.ts";
 import { StoredCursors } from "../state/stored-cursors.ts";
-import { hasFeature } from "../versions/features.ts";
+import { hasFeature, type Version } from "../versions/features.ts";
 import type { RequestedProducer } from "./producer-request.ts";
 
 /** Builds the record of a topic that a producer creates. Throws if a real broker would reject the creation. */
@@ -31,7 +32,7 @@ export function createTopicRecord(
     );
   }
   if (hasFeature(version, "layoutCheck")) {
-    checkNameConflict(name, metadata);
+    checkNameConflict(name, metadata, version);
   }
   return {
     name,
@@ -43,6 +44,8 @@ export function createTopicRecord(
     log: undefined,
     acceptedMessages: [],
     policies: new Map(),
+    windows: new Map(),
+    settingsWatchers: new Set(),
     storedCursors: new StoredCursors(),
     storedCheckpoints: new Set(),
     usedSubscriptions: new Set(),
@@ -50,10 +53,9 @@ export function createTopicRecord(
   };
 }
 
-function checkNameConflict(name: string, metadata: ClusterMetadata): void {
-  const suffixIndex = name.lastIndexOf("-part-");
-  if (suffixIndex >= 0) {
-    const base = name.slice(0, suffixIndex);
+function checkNameConflict(name: string, metadata: ClusterMetadata, version: Version): void {
+  const base = hasFeature(version, "oldRouting") ? name.replace(/^(.*)-part-.*$/s, "$1") : withoutPartition(name);
+  if (base !== name) {
     if (metadata.topics.has(base)) {
       throw new ConnectError(
         `Cannot create partitioned topic '${name}': a non-partitioned topic '${base}' already exists. Delete the non-partitioned topic first.`,
@@ -62,8 +64,7 @@ function checkNameConflict(name: string, metadata: ClusterMetadata): void {
     }
     return;
   }
-  // Any topic whose name starts with `name` counts as a partition.
-  const partitions = metadata.namesWithPrefix(name);
+  const partitions = metadata.partitionsOf(name);
   if (partitions.length > 0) {
     throw new ConnectError(
       `Cannot create topic '${name}': partitioned topics with this base name already exist (found ${partitions.length} partitions). Delete the partitioned topics first.`,

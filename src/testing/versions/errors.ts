@@ -10,6 +10,11 @@ export interface BrokerErrors {
   topicNotFound(message: string): ConnectError;
 }
 
+/** The error of a call for a topic that is leaving the broker, or has left it. */
+export function notServedError(topic: string): ConnectError {
+  return new ConnectError(`topic ${topic} is not served by this broker any more, look it up again`, Code.Unavailable);
+}
+
 export function createBrokerErrors(version: Version): BrokerErrors {
   const hasErrorTrailer = hasFeature(version, "errorTrailer");
 

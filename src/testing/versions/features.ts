@@ -47,7 +47,9 @@ export type Feature =
   | "producerTopicCheck"
   | "topicScopedPermissions"
   | "servesAfterRestart"
-  | "cursorTimer";
+  | "cursorTimer"
+  | "oldConsumers"
+  | "oldRouting";
 
 export const features: Readonly<Record<Feature, VersionRange>> = {
   /** The dispatch field of CreateProducer is a message that includes the retention of a reliable topic. */
@@ -134,6 +136,18 @@ export const features: Readonly<Record<Feature, VersionRange>> = {
   servesAfterRestart: { from: "0.18" },
   /** Cursors are stored periodically, so the backlog that ExplainConsumerStall reports is up to date. */
   cursorTimer: { from: "0.18" },
+  // The last two differ from Danube 0.23 in several ways, which were changed in various releases from 0.17 on. The
+  // embedded broker emulates all of them up to its generation "0.19".
+  /**
+   * Consumers are never closed, never expire, and keep their first key filters. There are no initial positions or
+   * delivery counts. A subscription reads its failure policy only when it is loaded.
+   */
+  oldConsumers: { to: "0.19" },
+  /**
+   * Owners and partitions are matched by a part of their name. Calls for a moved or deleted topic do not fail with
+   * UNAVAILABLE, and an unloaded non-reliable topic gets no new owner.
+   */
+  oldRouting: { to: "0.19" },
 };
 
 /** Whether brokers of `version` have the feature. */

@@ -20,6 +20,7 @@ export function delivered(offset: number, overrides: Partial<DeliveredMessage> =
     schemaId: undefined,
     schemaVersion: undefined,
     routingKey: undefined,
+    deliveryCount: 1,
     ...overrides,
   };
 }
