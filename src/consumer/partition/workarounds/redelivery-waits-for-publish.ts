@@ -4,9 +4,9 @@ import type { Ledger } from "../ledger.ts";
 import type { Workaround } from "./workaround.ts";
 
 /**
- * In all releases of Danube, if the newest message of an idle topic is acknowledged before an older message, the broker
- * stops redelivering the older message, even if the consumer disconnects. The client therefore acknowledges the newest
- * message last.
+ * In Danube 0.17 and earlier, if the newest message of an idle topic is acknowledged before an older message, the
+ * broker stops redelivering the older message, even if the consumer disconnects. The client therefore acknowledges the
+ * newest message last.
  */
 export class RedeliveryWaitsForPublish implements Workaround {
   #highestOffset = -1;
