@@ -113,9 +113,11 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     }
     const record = addRecord(name, request);
     if (standalone) {
-      return load(record);
+      const created = load(record);
+      metadata.schemaBindings.bindNewTopic(name, request.subject);
+      return created;
     }
-    clusterContext.assignTopic(record);
+    assignNewTopic(record, request);
     throw topicCreatedError();
   }
 
@@ -125,36 +127,17 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     return record;
   }
 
+  function assignNewTopic(record: TopicRecord, { subject }: RequestedProducer): void {
+    clusterContext.assignTopic(record);
+    metadata.schemaBindings.bindNewTopic(record.name, subject);
+  }
+
   function topicCreatedError(): ConnectError {
     return errors.create(
       "The topic metadata was created, need to redo the lookup to find the correct broker",
       Code.Unavailable,
       ErrorType.SERVICE_NOT_READY,
     );
-  }
-
-  /**
-   * Checks that a producer's schema subject matches the topic's subject. If the topic has no subject yet, the
-   * producer's subject is assigned to it.
-   */
-  function checkOrAssignSubject({ record: { name }, schema }: Topic, subject: string): void {
-    if (schema.subject === subject) {
-      return;
-    }
-    if (schema.subject !== undefined) {
-      throw errors.create(
-        `Topic '${name}' uses schema subject '${schema.subject}', cannot use '${subject}'. Only admin can change topic schema.`,
-        Code.FailedPrecondition,
-      );
-    }
-    try {
-      schema.assign(subject);
-    } catch (error) {
-      throw errors.create(
-        `Failed to assign schema '${subject}' to topic '${name}': ${(error as Error).message}. Ensure schema is registered first.`,
-        Code.FailedPrecondition,
-      );
-    }
   }
 
   function attachProducer(topic: Topic, { name, exclusive }: RequestedProducer): bigint {
@@ -224,10 +207,9 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
       const { dispatch, subject } = request;
       const name = resolveTopicName(request.topic);
       if (autoCreateTopics && !loadedTopics.has(name) && canCreationRace(clusterContext, name)) {
-        const create = () => clusterContext.assignTopic(addRecord(name, request));
+        const create = () => assignNewTopic(addRecord(name, request), request);
         return createWithoutLock(clusterContext, name, create).then(() => Promise.reject(topicCreatedError()));
       }
-      const isNew = !metadata.topics.has(name);
       const topic = resolveTopic(name, request);
       const dispatchDiffers = typeof dispatch !== "string" && topic.record.reliable !== dispatch.reliable;
       if (dispatchDiffers && comparesDispatch && !(softDispatch && topic.record.reliable)) {
@@ -236,10 +218,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
           : "Producer requested dispatch strategy does not match topic strategy";
         throw errors.create(message, Code.FailedPrecondition);
       }
-      // A standalone broker that creates the topic for this producer skips the schema assignment.
-      if (subject !== undefined && !isNew) {
-        checkOrAssignSubject(topic, subject);
-      }
+      metadata.schemaBindings.checkProducer(name, subject);
       return attachProducer(topic, request);
     },
     createWithoutOwner(request) {
@@ -278,10 +257,7 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
           ? publishError(`Topic ${topicName} is draining or closed; retry lookup/moved`)
           : notServedError(topicName);
       }
-      const reason = topic.schema.findRejectionReason(message);
-      if (reason !== undefined) {
-        throw publishError(reason);
-      }
+      topic.validate(message);
       if (!topic.producers.has(producerId)) {
         throw publishError(`the producer with id ${producerId} is not attached to topic name: ${topicName}`);
       }

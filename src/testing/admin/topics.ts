@@ -69,6 +69,7 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
   function remove(name: string, brokerIndex = metadata.topics.get(name)?.owner): void {
     const record = metadata.topics.get(name);
     metadata.topics.delete(name);
+    metadata.schemaBindings.delete(name);
     if (record && (record.owner === brokerIndex || record.secondOwner === brokerIndex)) {
       cluster.remove(record);
     } else if (record?.owner !== undefined) {

@@ -18,9 +18,12 @@ export interface AvroType {
 
 export interface AvroField {
   readonly name: string;
+  readonly aliases: readonly Json[];
   readonly type: AvroType;
   readonly fallback: Json | undefined;
 }
+
+export const uuidPattern: RegExp = /^(urn:uuid:|\{)?[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}\}?$/i;
 
 const unnamedTypes = ["null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map"];
 const namedTypes = ["record", "enum", "fixed"];
@@ -84,6 +87,7 @@ export function toAvroType(root: Json): AvroType {
       .filter((field) => isObject(field))
       .map((field) => ({
         name: checkName(field["name"]),
+        aliases: Array.isArray(field["aliases"]) ? field["aliases"] : [],
         // A field may carry the attributes of its type, such as a logical type. Only a record must be nested.
         type: convert(field["type"] === "record" ? "record" : field, innerNamespace),
         fallback: field["default"],
@@ -138,17 +142,4 @@ function withLogicalType(type: AvroType, { logicalType, precision = 0, scale = 0
     (logicalType !== "decimal" || (isCount(precision) && isCount(scale) && precision >= Math.max(1, scale))) &&
     (logicalType !== "uuid" || type.base === "string" || type.attributes["size"] === 16);
   return isValid ? { ...type, kind: String(logicalType), attributes: { ...type.attributes, precision, scale } } : type;
-}
-
-/** Compares types as real brokers do: by the types of a record's fields, but not by their names. */
-export function isSameType(a: AvroType, b: AvroType): boolean {
-  return JSON.stringify(comparisonKeyOf(a)) === JSON.stringify(comparisonKeyOf(b));
-}
-
-function comparisonKeyOf({ base, kind, name, children, attributes }: AvroType): unknown {
-  const { symbols, size, precision, scale } = attributes;
-  if (kind !== base) {
-    return kind === "decimal" ? [kind, precision, scale] : kind;
-  }
-  return [kind, name, kind === "enum" && symbols, kind === "fixed" && size, children.map(comparisonKeyOf)];
 }

@@ -1,20 +1,22 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { toCanonicalText } from "../../schema/fingerprint.ts";
 import { loadJsonSchemaLibrary } from "../../schema/json/library.ts";
-import { panic } from "../lib/panic.ts";
-import type { Version } from "../versions/features.ts";
-import { createAvroValidator, loadAvroLibrary } from "./avro.ts";
+import { checkDatum } from "./avro-datum.ts";
+import { checkDefaults } from "./avro-defaults.ts";
+import { toAvroType } from "./avro-types.ts";
+import { parseChoice } from "./choice.ts";
 import { fromUtf8, type Json, sha256, withErrorPrefix } from "./json.ts";
 import { compileJsonSchema } from "./json-schema.ts";
 
-type StoredSchemaType = "bytes" | "string" | "number" | "avro" | "json_schema" | "protobuf";
+const types = ["json_schema", "avro", "string", "number", "bytes"] as const;
+const maxDefinitionSize = 256 * 1024;
 
 export interface ParsedSchema {
-  readonly type: StoredSchemaType;
+  readonly type: (typeof types)[number];
   readonly fingerprint: string;
-  /** The definition that GetSchema returns: the schema wrapped in the broker's internal record. */
-  readonly definition: Json;
-  /** The parsed schema that compatibility checks compare. Absent for types that are always compatible. */
+  /** The definition as it was registered. */
+  readonly definition: Uint8Array;
+  /** The parsed definition, which compatibility checks compare. Absent for primitive types. */
   readonly json?: Json;
   /**
    * Validates a payload, and throws the real broker's error if it is invalid. The validator is built in advance,
@@ -23,99 +25,83 @@ export interface ParsedSchema {
   check(payload: Uint8Array): void;
 }
 
-const types: Record<string, StoredSchemaType> = {
-  bytes: "bytes",
-  string: "string",
-  number: "number",
-  int64: "number",
-  int: "number",
-  float: "number",
-  double: "number",
-  avro: "avro",
-  json_schema: "json_schema",
-  json: "json_schema",
-  protobuf: "protobuf",
-  proto: "protobuf",
-};
+type ParsedDefinition = Omit<ParsedSchema, "type" | "definition">;
 
-/** Parses a schema. Rejects with the real broker's error if the schema is invalid. */
-export async function parseSchema(typeName: string, bytes: Uint8Array, version: Version): Promise<ParsedSchema> {
-  const lowercaseName = typeName.toLowerCase();
-  const type = Object.hasOwn(types, lowercaseName) ? types[lowercaseName] : undefined;
-  switch (type) {
-    case undefined:
-      throw new Error(`Unknown schema type: ${typeName}`);
-    case "bytes":
-      return { type, fingerprint: type, definition: "Bytes", check: () => {} };
-    case "string":
-      return { type, fingerprint: type, definition: "String", check: checkString };
-    case "number":
-      return { type, fingerprint: type, definition: "Number", check: checkNumber };
-    case "avro":
-      return parseAvroSchema(
-        withErrorPrefix("Invalid UTF-8 in Avro schema", () => fromUtf8(bytes)),
-        version,
-      );
-    case "json_schema":
-      return parseJsonSchema(
-        withErrorPrefix("Invalid UTF-8 in JSON schema", () => fromUtf8(bytes)),
-        version,
-      );
-    case "protobuf":
-      return parseProtobufSchema(withErrorPrefix("Invalid UTF-8 in Protobuf schema", () => fromUtf8(bytes)));
+/** Parses a schema. Rejects with the real broker's status if the schema is invalid. */
+export async function parseSchema(typeName: string, bytes: Uint8Array): Promise<ParsedSchema> {
+  const type = parseChoice("unsupported schema type", typeName, types);
+  try {
+    return { type, definition: new Uint8Array(bytes), ...(await parseDefinition(type, bytes)) };
+  } catch (error) {
+    throw error instanceof ConnectError ? error : new ConnectError((error as Error).message, Code.InvalidArgument);
   }
 }
 
-async function parseAvroSchema(rawSchema: string, version: Version): Promise<ParsedSchema> {
-  const library = await loadPackage("avsc", loadAvroLibrary);
-  const { json, check } = withErrorPrefix("Invalid Avro schema", () => {
-    const json = JSON.parse(rawSchema) as Json;
-    return { json, check: createAvroValidator(library, json, version) };
+async function parseDefinition(type: ParsedSchema["type"], bytes: Uint8Array): Promise<ParsedDefinition> {
+  if (bytes.length > maxDefinitionSize) {
+    throw new Error(`schema definition is ${bytes.length} bytes; the limit is ${maxDefinitionSize} bytes`);
+  }
+  if (type === "avro") {
+    return parseAvroSchema(withErrorPrefix("Invalid UTF-8 in Avro schema", () => fromUtf8(bytes)));
+  }
+  if (type === "json_schema") {
+    return await parseJsonSchema(withErrorPrefix("Invalid UTF-8 in JSON schema", () => fromUtf8(bytes)));
+  }
+  if (bytes.length > 0) {
+    throw new Error(`a ${type} schema takes no definition; send it empty`);
+  }
+  return { fingerprint: type, check: { string: checkString, number: checkNumber, bytes: () => {} }[type] };
+}
+
+function parseAvroSchema(text: string): ParsedDefinition {
+  return withErrorPrefix("Invalid Avro schema", () => {
+    const json = JSON.parse(text) as Json;
+    const type = toAvroType(json);
+    checkDefaults(type);
+    const check = (payload: Uint8Array) => withErrorPrefix("invalid Avro datum", () => checkDatum(type, payload));
+    return { fingerprint: sha256(toCanonicalText("avro", text)), json, check };
   });
-  const fingerprint = sha256(toCanonicalText("avro", rawSchema));
-  const definition = { Avro: { raw_schema: rawSchema, fingerprint } };
-  const checkPayload = (payload: Uint8Array) => withErrorPrefix("Avro validation failed", () => check(payload));
-  return { type: "avro", fingerprint, definition, json, check: checkPayload };
 }
 
-async function parseJsonSchema(rawSchema: string, version: Version): Promise<ParsedSchema> {
-  const json = withErrorPrefix("Invalid JSON in schema", () => JSON.parse(rawSchema) as Json);
+async function parseJsonSchema(text: string): Promise<ParsedDefinition> {
+  const json = withErrorPrefix("Invalid JSON in schema", () => JSON.parse(text) as Json);
   // json() without a schema registers `{}`, which accepts everything and so needs no validator package.
-  const library = rawSchema === "{}" ? undefined : await loadPackage("@cfworker/json-schema", loadJsonSchemaLibrary);
-  const check = library
-    ? withErrorPrefix("Invalid JSON Schema", () => compileJsonSchema(library, json, version))
-    : () => {};
-  const fingerprint = sha256(toCanonicalText("json_schema", rawSchema));
-  const definition = { JsonSchema: { raw_schema: rawSchema, fingerprint } };
-  const checkPayload = (payload: Uint8Array) => {
+  const library = text === "{}" ? undefined : await loadValidatorLibrary();
+  const checkValue = library && withErrorPrefix("Invalid JSON Schema", () => compileJsonSchema(library, json));
+  const check = (payload: Uint8Array) => {
     const value = withErrorPrefix("Invalid JSON data", () => JSON.parse(fromUtf8(payload)) as Json);
-    withErrorPrefix("JSON Schema validation failed", () => check(value));
+    withErrorPrefix("JSON Schema validation failed", () => checkValue?.(value));
   };
-  return { type: "json_schema", fingerprint, definition, json, check: checkPayload };
+  return { fingerprint: sha256(toCanonicalText("json_schema", text)), json, check };
 }
 
-function parseProtobufSchema(rawProto: string): ParsedSchema {
-  const fingerprint = sha256(rawProto);
-  const definition = { Protobuf: { raw_proto: rawProto, message_name: "DefaultMessage", fingerprint } };
-  return { type: "protobuf", fingerprint, definition, check: () => panic("Protobuf validation not yet implemented") };
+async function loadValidatorLibrary() {
+  try {
+    return await loadJsonSchemaLibrary();
+  } catch {
+    const name = "@cfworker/json-schema";
+    const message = `the embedded broker requires the package ${name} for this schema; run npm install ${name} and restart the broker`;
+    throw new ConnectError(message, Code.Unimplemented);
+  }
 }
 
 function checkString(payload: Uint8Array): void {
-  withErrorPrefix("Invalid UTF-8 string", () => fromUtf8(payload));
+  withErrorPrefix("invalid UTF-8 string", () => fromUtf8(payload));
 }
 
-function checkNumber({ length }: Uint8Array): void {
-  if (length !== 4 && length !== 8) {
-    throw new Error(`Invalid number: expected 4 or 8 bytes, got ${length}`);
+/** What Rust can parse as a floating-point number. */
+const numberPattern = /^[+-]?((\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?|inf|infinity|nan)$/i;
+
+function checkNumber(payload: Uint8Array): void {
+  const text = withErrorPrefix("invalid number", () => fromUtf8(payload));
+  const problem = `invalid number '${text}'`;
+  if (/^$|^\p{White_Space}|\p{White_Space}$/u.test(text)) {
+    throw new Error(`${problem}: empty or surrounded by whitespace`);
   }
-}
-
-/** Loads an optional package that is needed only to register this type of schema. */
-async function loadPackage<T>(name: string, load: () => Promise<T>): Promise<T> {
-  try {
-    return await load();
-  } catch {
-    const message = `the embedded broker requires the package ${name} for this schema; run npm install ${name} and restart the broker`;
-    throw new ConnectError(message, Code.Unimplemented);
+  if (!numberPattern.test(text)) {
+    throw new Error(problem);
+  }
+  if (!Number.isFinite(Number(text))) {
+    throw new Error(`${problem}: must be finite`);
   }
 }

@@ -1,11 +1,8 @@
 import { isDanubeError } from "../../errors.ts";
 import { isObject } from "../../lib/json.ts";
 import type { JsonSchemaLibrary } from "../../schema/json/library.ts";
-import { toJsPattern } from "../../schema/json/patterns.ts";
 import { createJsonSchemaValidator, type JsonSchemaValidator } from "../../schema/json/validator.ts";
 import { createValidationBudget } from "../../schema/limits.ts";
-import type { Version } from "../versions/features.ts";
-import { hasSchemaLibraryLimits } from "../versions/schema-limits.ts";
 import type { Json } from "./json.ts";
 import { checkJsonSchema } from "./meta-schema.ts";
 import { isInvalidInRust } from "./rust-patterns.ts";
@@ -13,10 +10,10 @@ import { isInvalidInRust } from "./rust-patterns.ts";
 const draftUrlPattern = /^https?:\/\/json-schema\.org\/(draft-0[467]|draft\/(2019-09|2020-12))\/schema#?$/;
 
 /** Compiles a JSON schema and returns a validator that throws for invalid values. */
-export function compileJsonSchema(library: JsonSchemaLibrary, schema: Json, version: Version): (value: Json) => void {
+export function compileJsonSchema(library: JsonSchemaLibrary, schema: Json): (value: Json) => void {
   const { mayHaveDanglingReference } = checkJsonSchema(schema, {
     draft: draftOf(schema),
-    isPattern: (pattern) => !isInvalidInRust(pattern) || (!hasSchemaLibraryLimits(version) && isJsPattern(pattern)),
+    isPattern: (pattern) => !isInvalidInRust(pattern),
   });
   const validate = createValidator(library, schema, mayHaveDanglingReference);
   return (value) => {
@@ -34,15 +31,6 @@ function draftOf(schema: Json): number {
     throw new Error(`Unknown meta-schema: '${url}'`);
   }
   return Number(/\d+/.exec(String(url))?.[0] ?? 2020);
-}
-
-function isJsPattern(pattern: string): boolean {
-  try {
-    toJsPattern(pattern);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 function createValidator(

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { isObject } from "../../lib/json.ts";
 
@@ -8,6 +9,11 @@ export interface JsonObject {
 
 export function isCount(value: Json | undefined): value is number {
   return Number.isInteger(value) && Number(value) >= 0;
+}
+
+/** The order of Rust's strings. */
+export function compareUtf8(a: string, b: string): number {
+  return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }
 
 /** Serializes a value canonically, with sorted keys and no whitespace. */

@@ -1,153 +1,155 @@
-import { type CompatibilityMode, findIncompatibilities, modeName } from "./compatibility.ts";
+import { Buffer } from "node:buffer";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { type CompatibilityMode, findIncompatibilities } from "./compatibility.ts";
 import type { ParsedSchema } from "./definitions.ts";
+import { compareUtf8 } from "./json.ts";
 
-/** One version of a subject. */
-export interface StoredVersion {
-  readonly version: number;
-  readonly schema: ParsedSchema;
-  readonly createdAt: bigint;
+/** The metadata supplied when a schema is registered. */
+interface VersionMetadata {
   readonly createdBy: string;
   readonly description: string;
   readonly tags: string[];
 }
 
-/**
- * The stored record of a subject. It holds a second copy of every version, and that copy remains when the version is
- * deleted.
- */
-export interface Subject {
+export interface StoredVersion extends VersionMetadata {
+  readonly version: number;
+  readonly schema: ParsedSchema;
+  readonly createdAt: bigint;
+  /** A soft-deleted version can be read only by its number. */
+  isDeleted: boolean;
+}
+
+interface Registration {
+  readonly schemaId: bigint;
+  readonly version: number;
+  readonly isNewVersion: boolean;
+}
+
+/** A subject, which exists for as long as it has a version, even a soft-deleted one. */
+export class Subject {
   readonly id: bigint;
   readonly name: string;
-  readonly versions: readonly StoredVersion[];
-  readonly mode: CompatibilityMode;
-}
+  mode: CompatibilityMode = "backward";
+  /** In ascending order. */
+  versions: readonly StoredVersion[] = [];
 
-/** The metadata supplied when a schema is registered. */
-type VersionMetadata = Pick<StoredVersion, "createdBy" | "description" | "tags">;
+  constructor(id: bigint, name: string) {
+    this.id = id;
+    this.name = name;
+  }
 
-export type StoredValidationPolicy = "none" | "warn" | "enforce";
+  get activeVersions(): StoredVersion[] {
+    return this.versions.filter(({ isDeleted }) => !isDeleted);
+  }
 
-/** The settings that ConfigureTopicSchema stores for a topic, independent of its broker. */
-interface StoredTopicConfig {
-  readonly subject: string;
-  readonly policy: StoredValidationPolicy;
-  readonly checksPayload: boolean;
-}
-
-/** The schemas of a cluster. Failed operations throw errors with the same messages as a real broker. */
-export interface SchemaStore {
-  register(
-    name: string,
-    schema: ParsedSchema,
-    metadata: VersionMetadata,
-  ): { id: bigint; version: number; isNew: boolean };
-  subject(name: string): Subject;
-  latest(name: string): StoredVersion;
-  /** Returns the name of the subject with the given ID. */
-  nameOf(id: bigint): string | undefined;
-  version(name: string, version: number): StoredVersion;
-  versions(name: string): StoredVersion[];
-  deleteVersion(name: string, version: number): void;
-  setMode(name: string, mode: CompatibilityMode): void;
-  subjects(): Subject[];
-  /**
-   * Schema settings by topic name. The settings remain after a topic is deleted, and apply to the next topic with that
-   * name.
-   */
-  readonly topicConfigs: Map<string, StoredTopicConfig>;
-  /**
-   * Checks whether a subject can be assigned to a topic. Real brokers use a separate lookup for this, which does not
-   * find empty names or names that start or end with a slash.
-   */
-  isAssignable(name: string): boolean;
-}
-
-export function createSchemaStore(): SchemaStore {
-  // These maps are keyed by the real broker's storage paths. As a result, some subject names share a key, and versions
-  // are looked up by path prefix.
-  const subjects = new Map<string, Subject>();
-  const versions = new Map<string, StoredVersion>();
-  const names = new Map<bigint, string>();
-  let lastId = 0n;
-
-  function subject(name: string): Subject {
-    const record = subjects.get(toStoragePath(name, "metadata"));
-    if (!record) {
-      throw new Error(`Schema metadata not found for subject: ${name}`);
+  /** Returns a version by its number, or else the latest active one. */
+  requireVersion(number?: number): StoredVersion {
+    const found =
+      number === undefined ? this.activeVersions.at(-1) : this.versions.find(({ version }) => version === number);
+    if (!found) {
+      const subject = `subject '${this.name}'`;
+      const message =
+        number === undefined ? `${subject} has no active versions` : `version ${number} of ${subject} not found`;
+      throw new ConnectError(message, Code.NotFound);
     }
-    return record;
+    return found;
   }
 
-  const saveSubject = (record: Subject) => subjects.set(toStoragePath(record.name, "metadata"), record);
-
-  function add(name: string, version: number, schema: ParsedSchema, metadata: VersionMetadata): StoredVersion {
-    const added = { version, schema, createdAt: BigInt(Math.floor(Date.now() / 1_000)), ...metadata };
-    versions.set(toStoragePath(name, "versions", String(version)), added);
-    return added;
+  /** Compares a schema with the latest active version only. Without one, any schema of any type is compatible. */
+  findIncompatibilities(schema: ParsedSchema, mode = this.mode): string[] {
+    const latest = this.activeVersions.at(-1)?.schema;
+    if (latest && latest.type !== schema.type) {
+      return [`subject '${this.name}' holds ${latest.type} schemas, not ${schema.type}`];
+    }
+    return latest ? findIncompatibilities(latest, schema, mode) : [];
   }
 
-  return {
-    topicConfigs: new Map(),
-    register(name, schema, metadata) {
-      const existing = subjects.get(toStoragePath(name, "metadata"));
-      if (!existing) {
-        const id = ++lastId;
-        saveSubject({ id, name, versions: [add(name, 1, schema, metadata)], mode: "backward" });
-        names.set(id, name);
-        return { id, version: 1, isNew: true };
-      }
-      const duplicate = existing.versions.find((version) => version.schema.fingerprint === schema.fingerprint);
-      if (duplicate) {
-        return { id: existing.id, version: duplicate.version, isNew: false };
-      }
-      const newest = existing.versions.at(-1) as StoredVersion;
-      const errors = findIncompatibilities(newest.schema, schema, existing.mode);
-      if (errors.length > 0) {
-        throw new Error(
-          `Schema is not compatible with subject '${name}' (mode: ${modeName(existing.mode)}): ${errors.join("; ")}`,
-        );
-      }
-      const version = newest.version + 1;
-      saveSubject({ ...existing, versions: [...existing.versions, add(name, version, schema, metadata)] });
-      return { id: existing.id, version, isNew: true };
-    },
-    subject,
-    latest: (name) => subject(name).versions.at(-1) as StoredVersion,
-    nameOf: (id) => names.get(id),
-    version(name, version) {
-      const record = versions.get(toStoragePath(name, "versions", String(version)));
-      if (!record) {
-        throw new Error(`Schema version ${version} not found for subject: ${name}`);
-      }
-      return record;
-    },
-    versions(name) {
-      const prefix = toStoragePath(name, "versions");
-      const keys = [...versions.keys()].filter((key) => key.startsWith(prefix));
-      const numbers = keys.map((key) => key.slice(key.lastIndexOf("/") + 1)).sort((a, b) => Number(a) - Number(b));
-      return numbers.flatMap((number) => versions.get(toStoragePath(name, "versions", number)) ?? []);
-    },
-    deleteVersion(name, version) {
-      versions.delete(toStoragePath(name, "versions", String(version)));
-    },
-    setMode: (name, mode) => void saveSubject({ ...subject(name), mode }),
-    subjects() {
-      // Real brokers truncate a name at its first slash.
-      const truncatedNames = new Set([...subjects.keys()].map((key) => key.split("/")[2] as string));
-      return [...truncatedNames].flatMap((name) => {
-        const record = subjects.get(toStoragePath(name, "metadata"));
-        return record ? [{ ...record, name }] : [];
-      });
-    },
-    isAssignable: (name) => subjects.has(`/schemas/${name}/metadata`),
-  };
+  /** Adds a version, unless an active one has the same fingerprint. */
+  register(schema: ParsedSchema, metadata: VersionMetadata): Registration {
+    const existing = this.activeVersions.find((stored) => stored.schema.fingerprint === schema.fingerprint);
+    if (existing) {
+      return { schemaId: this.id, version: existing.version, isNewVersion: false };
+    }
+    const errors = this.findIncompatibilities(schema);
+    if (errors.length > 0) {
+      const { type } = this.requireVersion().schema;
+      const message =
+        type === schema.type
+          ? `schema is not ${this.mode} compatible with subject '${this.name}': ${errors.join("; ")}`
+          : `subject '${this.name}' holds ${type} schemas; a ${schema.type} schema cannot be added`;
+      throw new ConnectError(message, Code.FailedPrecondition);
+    }
+    // After a permanent delete of the newest version, its number is used again.
+    const version = (this.versions.at(-1)?.version ?? 0) + 1;
+    const createdAt = BigInt(Math.floor(Date.now() / 1_000));
+    this.versions = [...this.versions, { ...metadata, version, schema, createdAt, isDeleted: false }];
+    return { schemaId: this.id, version, isNewVersion: true };
+  }
 }
 
-/** Joins paths as real brokers do: trailing slashes are dropped, and a leading slash replaces the separator. */
-function toStoragePath(...parts: string[]): string {
-  let joined = "/schemas";
-  for (const part of parts.map((part) => part.replace(/\/+$/, ""))) {
-    joined += part === "" || part.startsWith("/") ? part : `/${part}`;
+/** The subjects of a cluster. Failed operations throw the status and message of a real broker. */
+export class SchemaStore {
+  readonly #subjects = new Map<string, Subject>();
+  #lastId = 0n;
+
+  find(name: string): Subject | undefined {
+    return this.#subjects.get(name);
   }
-  return joined;
+
+  findById(id: bigint): Subject | undefined {
+    return [...this.#subjects.values()].find((subject) => subject.id === id);
+  }
+
+  require(name: string): Subject {
+    return this.find(name) ?? throwNotFound(`subject '${name}'`);
+  }
+
+  requireById(id: bigint): Subject {
+    return this.findById(id) ?? throwNotFound(`schema id ${id}`);
+  }
+
+  /** Returns the subjects that have an active version, sorted by name. */
+  list(): Subject[] {
+    const active = [...this.#subjects.values()].filter(({ activeVersions }) => activeVersions.length > 0);
+    return active.sort((a, b) => compareUtf8(a.name, b.name));
+  }
+
+  register(name: string, schema: ParsedSchema, metadata: VersionMetadata): Registration {
+    const subject = this.find(name) ?? new Subject(++this.#lastId, name);
+    this.#subjects.set(name, subject);
+    return subject.register(schema, metadata);
+  }
+
+  /** Deletes versions of a subject. A permanent delete of all its versions also frees its name, but not its ID. */
+  delete(subject: Subject, versions: readonly StoredVersion[], isPermanent: boolean): void {
+    for (const version of versions) {
+      version.isDeleted = true;
+    }
+    if (isPermanent) {
+      subject.versions = subject.versions.filter((version) => !versions.includes(version));
+    }
+    if (subject.versions.length === 0) {
+      this.#subjects.delete(subject.name);
+    }
+  }
+}
+
+function throwNotFound(what: string): never {
+  throw new ConnectError(`${what} not found`, Code.NotFound);
+}
+
+const subjectRules: readonly [problem: string, isBroken: (name: string) => boolean][] = [
+  ["must not be empty", (name) => name === ""],
+  ["is longer than 255 bytes", (name) => Buffer.byteLength(name) > 255],
+  ["must not start with '_' (reserved)", (name) => name.startsWith("_")],
+  ["must not contain '/' or '..'", (name) => /\/|\.\./.test(name)],
+  ["must not contain whitespace or control characters", (name) => /[\p{White_Space}\p{Cc}]/u.test(name)],
+];
+
+/** Throws for a name that cannot be registered. Other calls merely fail to find such a subject. */
+export function checkSubjectName(name: string): void {
+  const [problem] = subjectRules.find(([, isBroken]) => isBroken(name)) ?? [];
+  if (problem !== undefined) {
+    throw new ConnectError(`invalid subject '${name}': ${problem}`, Code.InvalidArgument);
+  }
 }

@@ -22,6 +22,7 @@ export const rpcNames: readonly string[] = Object.keys({
   ListVersions: true,
   CheckCompatibility: true,
   DeleteSchemaVersion: true,
+  DeleteSubject: true,
   SetCompatibilityMode: true,
   ConfigureTopicSchema: true,
   UpdateTopicValidationPolicy: true,

@@ -1,214 +1,192 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { SchemaRegistry } from "../../../gen/danube_schema/schema_registry_pb.ts";
-import type { Broker } from "../broker.ts";
-import { findIncompatibilities, parseMode } from "../schema/compatibility.ts";
+import { withoutPartition } from "../../cluster/names/topic-name.ts";
+import { type SchemaBinding, validationPolicies } from "../schema/bindings.ts";
+import { parseChoice } from "../schema/choice.ts";
+import { compatibilityModes } from "../schema/compatibility.ts";
 import { parseSchema } from "../schema/definitions.ts";
-import type { StoredValidationPolicy, StoredVersion, Subject } from "../schema/store.ts";
+import { checkSubjectName, type Subject } from "../schema/store.ts";
 import type { RpcInterceptor } from "../server/middleware.ts";
 import type { ClusterContext } from "../state/cluster-context.ts";
 
 interface SchemaServiceOptions {
-  broker: Broker;
   clusterContext: ClusterContext;
   intercept: RpcInterceptor;
 }
 
-/**
- * Registers a broker's schema registry RPCs. Any broker serves schemas, but only the broker that owns a topic serves
- * that topic's schema settings.
- */
+/** Registers the schema registry's RPCs. Every broker serves all of them, for all topics. */
 export function registerSchemaService(
   router: ConnectRouter,
-  { broker, clusterContext, intercept }: SchemaServiceOptions,
+  { clusterContext, intercept }: SchemaServiceOptions,
 ): void {
-  const { schemas } = clusterContext.metadata;
+  const { metadata, resolveTopicName } = clusterContext;
+  const { schemas, schemaBindings } = metadata;
 
-  function requireLocalTopic(name: string) {
-    const topic = broker.loadedTopics.get(name);
-    if (!topic) {
-      throw new ConnectError(`Topic '${name}' not found on this broker`, Code.NotFound);
+  /** Throws unless the topic exists. Any partition's name stands for its partitioned topic. */
+  function checkTopicExists(topic: string): void {
+    const base = withoutPartition(topic);
+    const isPartition = (name: string) => name !== base && withoutPartition(name) === base;
+    if (!metadata.topics.has(topic) && ![...metadata.topics.keys()].some(isPartition)) {
+      throw new ConnectError(`topic '${topic}' not found`, Code.NotFound);
     }
-    return topic;
+  }
+
+  function checkConfigurable(topic: string): void {
+    const base = withoutPartition(topic);
+    if (base !== topic) {
+      const message = `'${topic}' is a partition; configure the schema of the base topic '${base}'`;
+      throw new ConnectError(message, Code.InvalidArgument);
+    }
+    checkTopicExists(topic);
+  }
+
+  function checkUnbound(subject: string): void {
+    const topics = schemaBindings.topicsOf(subject);
+    if (topics.length > 0) {
+      const message = `subject '${subject}' is used by topics ${topics.join(", ")}; rebind them first, or pass force`;
+      throw new ConnectError(message, Code.FailedPrecondition);
+    }
   }
 
   router.service(SchemaRegistry, {
-    registerSchema: (request, context) =>
-      intercept("RegisterSchema", context, () =>
-        withErrorStatus("Failed to register schema", Code.Internal, async () => {
-          const { subject, description, createdBy, tags } = request;
-          const schema = await parseSchema(request.schemaType, request.schemaDefinition, clusterContext.version);
-          const { id, version, isNew } = schemas.register(subject, schema, { description, createdBy, tags });
-          return { schemaId: id, version, isNewVersion: isNew, fingerprint: schema.fingerprint };
-        }),
-      ),
-    getSchema: ({ schemaId, version }, context) =>
-      intercept("GetSchema", context, () => {
-        const name = schemas.nameOf(schemaId);
-        const notFoundMessage = `Schema not found for ID: ${schemaId}`;
-        if (name === undefined) {
-          throw new ConnectError(notFoundMessage, Code.NotFound);
-        }
-        return findOrThrow(notFoundMessage, () => {
-          const storedVersion = version === undefined ? schemas.latest(name) : schemas.version(name, version);
-          return toSchemaResponse(schemas.subject(name), name, storedVersion);
-        });
+    registerSchema: ({ subject, schemaType, schemaDefinition, description, createdBy, tags }, context) =>
+      intercept("RegisterSchema", context, async () => {
+        checkSubjectName(subject);
+        const schema = await parseSchema(schemaType, schemaDefinition);
+        const outcome = schemas.register(subject, schema, { description, createdBy, tags });
+        return { ...outcome, fingerprint: schema.fingerprint };
       }),
-    getLatestSchema: ({ subject }, context) =>
-      intercept("GetLatestSchema", context, () =>
-        findOrThrow(`Schema not found for subject: ${subject}`, () =>
-          toSchemaResponse(schemas.subject(subject), subject, schemas.latest(subject)),
-        ),
+    getSchema: ({ subject, schemaId, version }, context) =>
+      intercept("GetSchema", context, () =>
+        toSchemaResponse(subject ? schemas.require(subject) : schemas.requireById(schemaId), version),
       ),
+    getLatestSchema: ({ subject }, context) =>
+      intercept("GetLatestSchema", context, () => toSchemaResponse(schemas.require(subject))),
     listVersions: ({ subject }, context) =>
       intercept("ListVersions", context, () => {
-        const { id } = findOrThrow(`Subject not found: ${subject}`, () => schemas.subject(subject));
-        return {
-          versions: schemas.versions(subject).map(({ version, createdAt, createdBy, description, schema }) => ({
-            version,
-            createdAt,
-            createdBy,
-            description,
-            fingerprint: schema.fingerprint,
-            schemaId: id,
-          })),
-        };
+        const { id: schemaId, activeVersions } = schemas.require(subject);
+        const versions = activeVersions.map(({ version, createdAt, createdBy, description, schema }) => {
+          return { version, createdAt, createdBy, description, fingerprint: schema.fingerprint, schemaId };
+        });
+        return { versions };
       }),
-    checkCompatibility: (request, context) =>
-      intercept("CheckCompatibility", context, () =>
-        withErrorStatus("Failed to check compatibility", Code.Internal, async () => {
-          const schema = await parseSchema(request.schemaType, request.newSchemaDefinition, clusterContext.version);
-          const { mode } = schemas.subject(request.subject);
-          const newest = schemas.latest(request.subject).schema;
-          // Real brokers ignore an unknown mode.
-          const errors = findIncompatibilities(newest, schema, parseMode(request.compatibilityMode ?? "") ?? mode);
-          return { isCompatible: errors.length === 0, errors };
-        }),
-      ),
-    deleteSchemaVersion: ({ subject, version }, context) =>
-      intercept("DeleteSchemaVersion", context, () => {
-        // The call succeeds even if the version does not exist.
-        schemas.deleteVersion(subject, version);
-        return { success: true, message: `Deleted version ${version} for subject ${subject}` };
+    listSubjects: (_request, context) =>
+      intercept("ListSubjects", context, () => ({ subjects: schemas.list().map(toSubjectSummary) })),
+    checkCompatibility: ({ subject, schemaType, newSchemaDefinition, compatibilityMode }, context) =>
+      intercept("CheckCompatibility", context, async () => {
+        const mode = compatibilityMode === undefined ? undefined : parseMode(compatibilityMode);
+        const schema = await parseSchema(schemaType, newSchemaDefinition);
+        const errors = schemas.require(subject).findIncompatibilities(schema, mode);
+        return { isCompatible: errors.length === 0, errors };
       }),
     setCompatibilityMode: ({ subject, compatibilityMode }, context) =>
       intercept("SetCompatibilityMode", context, () => {
         const mode = parseMode(compatibilityMode);
-        if (mode === undefined) {
-          throw new ConnectError(`Invalid compatibility mode: ${compatibilityMode}`, Code.InvalidArgument);
+        schemas.require(subject).mode = mode;
+        return { success: true, message: `compatibility mode of '${subject}' set to ${mode}` };
+      }),
+    deleteSchemaVersion: ({ subject: name, version, permanent, force }, context) =>
+      intercept("DeleteSchemaVersion", context, () => {
+        checkForce(force, permanent);
+        const subject = schemas.require(name);
+        if (permanent && !force && subject.activeVersions.every((active) => active.version === version)) {
+          checkUnbound(name);
         }
-        return withErrorStatus("Failed to set compatibility mode", Code.Internal, async () => {
-          schemas.setMode(subject, mode);
-          return { success: true, message: `Set compatibility mode to ${compatibilityMode} for subject ${subject}` };
-        });
+        schemas.delete(subject, [subject.requireVersion(version)], permanent);
+        const outcome = `version ${version} of '${name}' ${permanent ? "removed" : "soft-deleted"}`;
+        const note = schemas.find(name) ? "" : "; it was the last version, so the subject and its schema id are gone";
+        return { success: true, message: outcome + note };
+      }),
+    deleteSubject: ({ subject: name, permanent, force }, context) =>
+      intercept("DeleteSubject", context, () => {
+        checkForce(force, permanent);
+        if (permanent && !force) {
+          checkUnbound(name);
+        }
+        const subject = schemas.require(name);
+        schemas.delete(subject, subject.versions, permanent);
+        const message = permanent
+          ? `subject '${name}' and its schema id removed`
+          : `every version of '${name}' soft-deleted; stored messages stay decodable`;
+        return { success: true, message };
       }),
     configureTopicSchema: (request, context) =>
-      intercept("ConfigureTopicSchema", context, async () => {
-        const { topicName, schemaSubject: subject, enablePayloadValidation: checksPayload } = request;
-        const policy = parsePolicy(request.validationPolicy);
-        const notFoundMessage = `Schema subject '${subject}' not found in registry`;
-        await withErrorStatus(notFoundMessage, Code.NotFound, async () => schemas.subject(subject));
-        const { schema } = requireLocalTopic(topicName);
-        await withErrorStatus(`Failed to set schema subject '${subject}'`, Code.Internal, async () =>
-          schema.assign(subject),
-        );
-        schema.setPolicy(policy, checksPayload);
-        schemas.topicConfigs.set(topicName, { subject, policy, checksPayload });
-        const settings = `validation policy '${capitalize(policy)}', payload validation ${formatEnabled(checksPayload)}`;
-        return { success: true, message: `Topic '${topicName}' configured with schema '${subject}', ${settings}` };
+      intercept("ConfigureTopicSchema", context, () => {
+        const topic = resolveTopicName(request.topicName);
+        const binding = { subject: request.schemaSubject, ...parseValidation(request) };
+        schemas.require(binding.subject).requireVersion();
+        checkConfigurable(topic);
+        schemaBindings.set(topic, binding);
+        const message = `topic '${topic}' bound to schema subject '${binding.subject}', ${describeValidation(binding)}`;
+        return { success: true, message };
       }),
     updateTopicValidationPolicy: (request, context) =>
       intercept("UpdateTopicValidationPolicy", context, () => {
-        const { topicName, enablePayloadValidation: checksPayload } = request;
-        const policy = parsePolicy(request.validationPolicy);
-        const { schema } = requireLocalTopic(topicName);
-        // The policy takes effect even if the call then fails.
-        schema.setPolicy(policy, checksPayload);
-        const { subject } = schema;
-        if (subject === undefined) {
-          throw new ConnectError(
-            `Topic '${topicName}' has no schema subject configured. Use ConfigureTopicSchema first.`,
-            Code.FailedPrecondition,
-          );
+        const topic = resolveTopicName(request.topicName);
+        const validation = parseValidation(request);
+        checkConfigurable(topic);
+        const binding = schemaBindings.get(topic);
+        if (!binding) {
+          const message = `topic '${topic}' has no schema subject; bind one first with \`danube topic schema configure\``;
+          throw new ConnectError(message, Code.FailedPrecondition);
         }
-        schemas.topicConfigs.set(topicName, { subject, policy, checksPayload });
-        const message = `Validation policy updated to '${capitalize(policy)}', payload validation ${formatEnabled(checksPayload)}`;
-        return { success: true, message };
+        schemaBindings.set(topic, { ...binding, ...validation });
+        return { success: true, message: `topic '${topic}': ${describeValidation(validation)}` };
       }),
     getTopicSchemaConfig: ({ topicName }, context) =>
       intercept("GetTopicSchemaConfig", context, () => {
-        const { subject = "", policy, checksPayload } = requireLocalTopic(topicName).schema;
-        // The ID is always 0: real brokers read it from a field that their records do not have.
+        const topic = resolveTopicName(topicName);
+        checkTopicExists(topic);
+        const { subject = "", policy = "none", checksPayload = false } = schemaBindings.get(topic) ?? {};
         return {
           schemaSubject: subject,
           validationPolicy: policy,
           enablePayloadValidation: checksPayload,
-          schemaId: 0n,
+          schemaId: schemas.find(subject)?.id ?? 0n,
         };
       }),
-    listSubjects: (_request, context) =>
-      intercept("ListSubjects", context, () => ({ subjects: schemas.subjects().map(toSubjectSummary) })),
   });
 }
 
-function toSchemaResponse({ id, mode }: Subject, subject: string, { schema, ...version }: StoredVersion) {
+function toSchemaResponse(subject: Subject, number?: number) {
+  const { schema, version, description, createdAt, createdBy, tags } = subject.requireVersion(number);
   return {
-    ...version,
-    schemaId: id,
-    subject,
+    schemaId: subject.id,
+    version,
+    subject: subject.name,
     schemaType: schema.type,
-    schemaDefinition: new TextEncoder().encode(JSON.stringify(schema.definition)),
-    fingerprint: schema.fingerprint,
-    compatibilityMode: mode,
-  };
-}
-
-function toSubjectSummary({ id, name, versions, mode }: Subject) {
-  const { schema, version, tags } = versions.at(-1) as StoredVersion;
-  return {
-    subject: name,
-    schemaType: schema.type,
-    latestVersion: version,
-    compatibilityMode: mode,
-    schemaId: id,
+    schemaDefinition: schema.definition,
+    description,
+    createdAt,
+    createdBy,
     tags,
+    fingerprint: schema.fingerprint,
+    compatibilityMode: subject.mode,
   };
 }
 
-function parsePolicy(text: string): StoredValidationPolicy {
-  const policy = text.toLowerCase();
-  if (policy !== "none" && policy !== "warn" && policy !== "enforce") {
-    throw new ConnectError(
-      `Invalid validation policy: '${text}'. Must be 'none', 'warn', or 'enforce'`,
-      Code.InvalidArgument,
-    );
-  }
-  return policy;
+function toSubjectSummary(stored: Subject) {
+  const { subject, schemaId, schemaType, version, compatibilityMode, tags } = toSchemaResponse(stored);
+  return { subject, schemaId, schemaType, latestVersion: version, compatibilityMode, tags };
 }
 
-function capitalize(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
-}
-
-function formatEnabled(isEnabled: boolean): string {
-  return isEnabled ? "enabled" : "disabled";
-}
-
-/** Runs `operation`, and rethrows any error with the given status code and with `prefix` as a message prefix. */
-async function withErrorStatus<T>(prefix: string, code: Code, operation: () => Promise<T>): Promise<T> {
-  try {
-    return await operation();
-  } catch (error) {
-    // A ConnectError here means that an optional package is missing. It does not emulate a broker error, so it is not
-    // wrapped.
-    throw error instanceof ConnectError ? error : new ConnectError(`${prefix}: ${(error as Error).message}`, code);
+function checkForce(force: boolean, permanent: boolean): void {
+  if (force && !permanent) {
+    throw new ConnectError("force applies only to a permanent delete", Code.InvalidArgument);
   }
 }
 
-/** Runs `find`, and replaces any error with NOT_FOUND and `message`. */
-function findOrThrow<T>(message: string, find: () => T): T {
-  try {
-    return find();
-  } catch {
-    throw new ConnectError(message, Code.NotFound);
-  }
+function parseMode(text: string) {
+  return parseChoice("invalid compatibility mode", text, compatibilityModes);
+}
+
+type Validation = Omit<SchemaBinding, "subject">;
+
+function parseValidation(request: { validationPolicy: string; enablePayloadValidation: boolean }): Validation {
+  const policy = parseChoice("invalid validation policy", request.validationPolicy, validationPolicies);
+  return { policy, checksPayload: request.enablePayloadValidation };
+}
+
+function describeValidation({ policy, checksPayload }: Validation): string {
+  return `validation policy '${policy}', payload validation ${checksPayload ? "enabled" : "disabled"}`;
 }

@@ -2,8 +2,9 @@ import type { ConsumerRequest_SubscriptionType as SubscriptionType } from "../..
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import type { ResolvedPolicy } from "../consumers/failure-policy.ts";
 import type { LogEntry } from "../consumers/stored-message.ts";
+import { SchemaBindings } from "../schema/bindings.ts";
 import type { TopicInlineSchema } from "../schema/inline-schema.ts";
-import { createSchemaStore, type SchemaStore } from "../schema/store.ts";
+import { SchemaStore } from "../schema/store.ts";
 import type { AcceptedMessage, TopicRetention } from "../types.ts";
 import { hasFeature, type Version } from "../versions/features.ts";
 import type { IntentSettings } from "./intents.ts";
@@ -75,6 +76,7 @@ export interface ClusterMetadata {
   readonly leftoverCursors: Map<string, Map<string, bigint>>;
   readonly namespaces: Set<string>;
   readonly schemas: SchemaStore;
+  readonly schemaBindings: SchemaBindings;
   /** Returns the index of the broker that owns a topic. With `oldRouting`, it may be the owner of another topic. */
   findBroker(topic: string): number | undefined;
   /** Returns the sorted names of all topics that start with `topic`. */
@@ -89,6 +91,7 @@ export interface ClusterMetadata {
 export function createMetadata(namespaces: readonly string[], version: Version): ClusterMetadata {
   const topics = new Map<string, TopicRecord>();
   const orphanedTopics = new Set<TopicRecord>();
+  const schemas = new SchemaStore();
   const namesWithPrefix = (topic: string) => [...topics.keys()].filter((name) => name.startsWith(topic)).sort();
   const matchesLoosely = hasFeature(version, "oldRouting");
 
@@ -117,7 +120,8 @@ export function createMetadata(namespaces: readonly string[], version: Version):
     deletingTopics: new Set(),
     leftoverCursors: new Map(),
     namespaces: new Set(["default", "system", ...namespaces]),
-    schemas: createSchemaStore(),
+    schemas,
+    schemaBindings: new SchemaBindings(schemas),
     findBroker: matchesLoosely ? findOwnerBySubstring : findOwner,
     namesWithPrefix,
     partitionsOf: (topic) =>

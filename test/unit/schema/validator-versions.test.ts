@@ -123,7 +123,7 @@ describe.each<[string, object]>([
   });
 
   test("lets the embedded broker register a schema, and fails only the validation of payloads", () => {
-    const check = compileJsonSchema(library, { $ref: "#a", $defs: { a: { $anchor: "a" } } }, "0.15.1");
+    const check = compileJsonSchema(library, { $ref: "#a", $defs: { a: { $anchor: "a" } } });
     expect(String(thrown(() => check("a")))).toContain("npm install @cfworker/json-schema@5");
   });
 });
