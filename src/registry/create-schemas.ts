@@ -19,7 +19,6 @@ import type { RegistryClient } from "./registry-client.ts";
 import { defaultCreatedBy } from "./resolve.ts";
 import type { Compatibility, Schemas } from "./schemas.ts";
 import { createTopicSchemas } from "./topic-schemas.ts";
-import { createRegistryWrites } from "./writes.ts";
 
 export interface SchemasContext {
   readonly options: { readonly createTimeoutMs: number };
@@ -35,7 +34,6 @@ export function createSchemas(context: SchemasContext): Schemas {
   const { registry, resolver } = context.registry;
   const timeoutMs = context.options.createTimeoutMs;
   const topics = createTopicSchemas(cluster, registry, protocol);
-  const writes = createRegistryWrites(registry);
 
   /** Runs `operation` until the call times out or the client closes. */
   async function inTime<T>(name: string, operation: (signal: AbortSignal) => Promise<T>): Promise<T> {
@@ -52,7 +50,7 @@ export function createSchemas(context: SchemasContext): Schemas {
       const { type, description = "", createdBy = defaultCreatedBy, tags = [] } = options;
       const definition = definitionText(options);
       const registration = await inTime(`register ${subject}`, (signal) =>
-        writes.register(subject, { type, definition }, { description, createdBy, tags }, signal),
+        registry.register(subject, { type, definition }, { description, createdBy, tags }, signal),
       );
       resolver.invalidate(subject);
       return registration;
@@ -92,23 +90,30 @@ export function createSchemas(context: SchemasContext): Schemas {
       checkSubject(subject);
       checkCompatibility(compatibilityMode);
       await inTime(`set compatibility of ${subject}`, (signal) =>
-        writes.setCompatibility(subject, compatibilityMode, signal),
+        registry.call(rpc.setCompatibilityMode, { subject, compatibilityMode }, subject, signal),
       );
       resolver.invalidate(subject);
     },
+    // Deletes are soft. A permanent one frees the version number for another definition, which running consumers would
+    // then decode with the one that they have cached.
     async delete(subject, version) {
       checkSubject(subject);
       checkInteger("version", version, 1, maxVersion);
-      await inTime(`delete version ${version} of ${subject}`, (signal) => writes.delete(subject, version, signal));
+      await inTime(`delete version ${version} of ${subject}`, (signal) =>
+        registry.call(rpc.deleteSchemaVersion, { subject, version }, subject, signal),
+      );
+      resolver.invalidate(subject);
+    },
+    async deleteSubject(subject) {
+      checkSubject(subject);
+      await inTime(`delete ${subject}`, (signal) => registry.call(rpc.deleteSubject, { subject }, subject, signal));
       resolver.invalidate(subject);
     },
     async subjects() {
       const { subjects } = await inTime("list subjects", (signal) =>
         registry.call(rpc.listSubjects, {}, "all subjects", signal),
       );
-      // Brokers return subjects in arbitrary order.
-      const sorted = [...subjects].sort((a, b) => (a.subject < b.subject ? -1 : 1));
-      return sorted.map(({ subject, schemaId, schemaType, latestVersion, compatibilityMode, tags }) =>
+      return subjects.map(({ subject, schemaId, schemaType, latestVersion, compatibilityMode, tags }) =>
         makeSerializable({
           subject,
           schemaId,

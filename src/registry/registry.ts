@@ -7,17 +7,16 @@ import {
   registerSchema,
 } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { directTarget } from "../cluster/connections/connection-pool.ts";
 import { recover } from "../cluster/errors/recovery.ts";
 import type { DanubeError } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
 import { utf8 } from "../lib/bytes.ts";
 import { isUnknownCall } from "../protocol/version-mismatch.ts";
-import { unwrapDefinition } from "../schema/definitions.ts";
 import type { SchemaType } from "../schema/schema.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
 import { classifyRegistryError, type RegistryCall } from "./errors.ts";
+import { rejectingOldRegistries } from "./old-registry.ts";
 import type { Compatibility, RegisteredSchema, Registration, SchemaVersionSummary } from "./schemas.ts";
 
 /** A definition to register. */
@@ -53,15 +52,16 @@ export interface Registry {
 
 /**
  * Creates a {@link Registry} without performing I/O. Calls can go to any seed, since every broker has the whole
- * registry.
+ * registry. A broker responds to a write once its own replica has it.
  */
 export function createRegistry(cluster: Cluster): Registry {
   const { seeds, brokers, events, backoff, attemptTimeoutMs: timeoutMs } = cluster;
 
+  const send = rejectingOldRegistries(brokers);
   const lastErrors = new Map<string, DanubeError>();
 
   const call: Registry["call"] = async (rpc, request, subject, signal) => {
-    const query = (url: string) => brokers.unary(directTarget(url), rpc, request, { timeoutMs, signal });
+    const query = (url: string) => send(url, rpc, request, { timeoutMs, signal });
     const classify = (reason: unknown) => classifyRegistryError(rpc.name as RegistryCall, reason, subject);
     // Every broker has the whole registry, so a permanent error such as "not found" applies to all brokers. The
     // exception is a rolling upgrade, during which some brokers may not have a registry yet.
@@ -129,7 +129,7 @@ function toRegisteredSchema(response: GetSchemaResponse): RegisteredSchema {
     schemaId,
     version,
     type: response.schemaType as SchemaType,
-    definition: unwrapDefinition(response.schemaDefinition),
+    definition: new TextDecoder().decode(response.schemaDefinition),
     description,
     createdAtMs: Number(response.createdAt) * 1_000,
     createdBy,

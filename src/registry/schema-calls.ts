@@ -8,6 +8,7 @@ const methods: Readonly<Record<keyof Schemas, true>> = {
   check: true,
   setCompatibility: true,
   delete: true,
+  deleteSubject: true,
   subjects: true,
   configureTopic: true,
   validationPolicy: true,

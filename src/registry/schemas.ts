@@ -6,8 +6,8 @@ export interface DefinitionOptions {
   /** The schema type. */
   type: SchemaType;
   /**
-   * The Avro, JSON Schema or Protobuf definition. An object is serialized as JSON. Omit this option for schema types
-   * that have no definition.
+   * The Avro or JSON Schema definition, of at most 256 KiB. An object is serialized as JSON. The other schema types have
+   * no definition.
    */
   definition?: string | object | undefined;
 }
@@ -75,12 +75,11 @@ export interface TopicSchemaOptions extends ValidationOptions {
 }
 
 /**
- * A client for the schema registry. Requires Danube 0.6 or later. If access control is enabled, calls require the
- * `ManageSchema` permission.
+ * A client for the schema registry. If access control is enabled, changes require the `ManageSchema` permission on the
+ * subject or topic. Reading requires `Produce`, `Consume`, `ReadSchema` or `ManageSchema` on any resource.
  *
- * Calls that concern a topic are sent to the broker that serves the topic. All other calls are sent to the brokers
- * listed in the client's `url` option. If brokers are unavailable, calls are retried until the client's
- * `createTimeoutMs` expires.
+ * Calls are sent to the brokers listed in the client's `brokers` option. If brokers are unavailable, calls are retried
+ * until the client's `createTimeoutMs` expires.
  *
  * Methods reject with a `TypeError` if an argument is invalid. All other failures reject with a `DanubeError`. Each
  * method documents its specific error codes. These general codes can also occur: `TIMEOUT`, `CLOSED`,
@@ -108,13 +107,14 @@ export interface Schemas {
    */
   register(subject: string, options: RegisterOptions): Promise<Registration>;
   /**
-   * Returns a schema by ID and version. If `version` is omitted, returns the latest version. Rejects with
-   * `SCHEMA_NOT_FOUND` if the schema or the version does not exist. Uses the GetSchema RPC.
+   * Returns a schema by ID and version. If `version` is omitted, returns the latest version. A deleted version
+   * is found by its number. Rejects with `SCHEMA_NOT_FOUND` if the schema or the version does not exist. Uses the
+   * GetSchema RPC.
    */
   get(schemaId: bigint, version?: number): Promise<RegisteredSchema>;
   /**
-   * Returns the latest version of a subject. Rejects with `SCHEMA_NOT_FOUND` if the subject does not exist. Uses the
-   * GetLatestSchema RPC.
+   * Returns the latest version of a subject. Rejects with `SCHEMA_NOT_FOUND` if the subject does not exist or has
+   * been deleted. Uses the GetLatestSchema RPC.
    *
    * @example
    * ```ts
@@ -123,8 +123,8 @@ export interface Schemas {
    */
   latest(subject: string): Promise<RegisteredSchema>;
   /**
-   * Lists all versions of a subject, oldest first. Rejects with `SCHEMA_NOT_FOUND` if the subject does not exist. Uses
-   * the ListVersions RPC.
+   * Lists the versions of a subject that are not deleted, oldest first. Rejects with `SCHEMA_NOT_FOUND` if the subject
+   * has never been registered. Uses the ListVersions RPC.
    */
   versions(subject: string): Promise<SchemaVersionSummary[]>;
   /**
@@ -148,13 +148,18 @@ export interface Schemas {
    */
   setCompatibility(subject: string, compatibility: Compatibility): Promise<void>;
   /**
-   * Deletes a version of a subject. Afterwards, `get()` and `versions()` no longer return that version. Uses the
-   * DeleteSchemaVersion RPC.
-   *
-   * With Danube 0.15.1 and earlier, `latest()` still returns the deleted version. Those brokers also report success if
-   * the version does not exist.
+   * Deletes a version of a subject, so that new producers no longer use it. The delete is soft: running producers keep
+   * the version, its messages can still be decoded, and its number is never reused. Rejects with `SCHEMA_NOT_FOUND` if
+   * the version has never existed. Uses the DeleteSchemaVersion RPC.
    */
   delete(subject: string, version: number): Promise<void>;
+  /**
+   * Deletes all versions of a subject, as {@link delete} does. Topics stay bound to the subject. The next registration,
+   * which a starting producer makes unless it has `register: false`, restores the subject with a new version of any
+   * type, without a compatibility check. Rejects with `SCHEMA_NOT_FOUND` if the subject has never been registered. Uses
+   * the DeleteSubject RPC.
+   */
+  deleteSubject(subject: string): Promise<void>;
   /** Lists all subjects, sorted by name. Uses the ListSubjects RPC. */
   subjects(): Promise<SubjectSummary[]>;
   /**
@@ -178,17 +183,14 @@ export interface Schemas {
    */
   validationPolicy(topic: string, options: ValidationOptions): Promise<void>;
   /**
-   * Returns the schema of a topic, or `undefined` if the topic has none. Rejects with `TOPIC_NOT_FOUND` if the topic
-   * does not exist.
-   *
-   * - With Danube 0.6 or later, returns the latest version of the topic's subject. Uses the GetTopicSchemaConfig and
-   *   GetLatestSchema RPCs.
-   * - With earlier brokers, returns the schema stored with the topic. Uses the GetSchema RPC of the Discovery service.
+   * Returns the latest version of a topic's subject, or `undefined` if the topic has no subject. Rejects with
+   * `TOPIC_NOT_FOUND` if the topic does not exist, and with `SCHEMA_NOT_FOUND` if its subject has been deleted. Uses the
+   * GetTopicSchemaConfig and GetLatestSchema RPCs.
    */
   ofTopic(topic: string): Promise<TopicSchema | undefined>;
   /**
-   * Returns the subject and validation settings of a topic. For a partitioned topic, returns the settings of the first
-   * partition. Rejects with `TOPIC_NOT_FOUND` if the topic does not exist. Uses the GetTopicSchemaConfig RPC.
+   * Returns the subject and validation settings of a topic. Rejects with `TOPIC_NOT_FOUND` if the topic does not exist.
+   * Uses the GetTopicSchemaConfig RPC.
    */
   topicConfig(topic: string): Promise<TopicSchemaConfig>;
 }
@@ -200,9 +202,6 @@ export interface Schemas {
  * - `"forward"`: the latest version can read data written with the new version.
  * - `"full"`: the new version must be both backward and forward compatible.
  * - `"none"`: any new version is accepted.
- *
- * The broker performs the check. Danube 0.15.1 and earlier detect only some incompatibilities. See
- * docs/known-issues.md.
  */
 export type Compatibility = "none" | "backward" | "forward" | "full";
 
@@ -246,7 +245,7 @@ export interface Registration {
 
 /**
  * Controls how the broker handles a message that does not use the topic's schema subject. This includes messages that
- * have no schema. Default: `"warn"`.
+ * have no schema. Default: `"none"`.
  *
  * - `"none"`: accept the message.
  * - `"warn"`: accept the message and log a warning.
@@ -259,14 +258,7 @@ export interface ValidationOptions {
   /** Controls how the broker handles messages that do not use the topic's schema subject. */
   policy: ValidationPolicy;
   /**
-   * Whether the broker rejects payloads that do not match the schema definition. Has no effect if `policy` is `"none"`.
-   * Default: `false`.
-   *
-   * Danube 0.15.1 and earlier have these limitations:
-   *
-   * - Avro payloads are accepted only as object container files.
-   * - All payloads are validated against the first schema version that the broker encountered.
-   * - A Protobuf payload crashes the broker's request handler.
+   * Whether the broker also applies `policy` to payloads that do not match their version's definition. Default: `false`.
    */
   payloadValidation?: boolean | undefined;
 }
@@ -275,7 +267,7 @@ export interface ValidationOptions {
 export interface TopicSchemaConfig {
   /** The topic's subject, or `undefined` if it has none. */
   subject: string | undefined;
-  /** The schema ID of the subject, or `undefined` if the topic has no subject. */
+  /** The schema ID of the subject, or `undefined` if the topic has no subject or it was deleted permanently. */
   schemaId: bigint | undefined;
   /** Controls how the broker handles messages that do not use the topic's schema subject. */
   policy: ValidationPolicy;

@@ -17,8 +17,8 @@ type SchemaSelector = (message: {
 }) => Promise<SchemaTag | undefined>;
 
 /**
- * Returns a function that selects the schema version with which a dead letter is republished. A replay does not require
- * `ManageSchema`. Without it, each message keeps what its dead letter has recorded.
+ * Returns a function that selects the schema version with which a dead letter is republished. A message keeps what its
+ * dead letter has recorded, unless that version has been deleted permanently.
  */
 export function createSchemaSelector(schemas: SchemaQueries, warn: (message: string) => void): SchemaSelector {
   const keepUnlessDeleted = memoize(async (schemaId: bigint, version: number) => {
@@ -30,7 +30,7 @@ export function createSchemaSelector(schemas: SchemaQueries, warn: (message: str
       return { schemaId, version };
     }
     const { subject, type } = await schemas.get(schemaId);
-    const problem = `version ${version} of ${subject} has been deleted`;
+    const problem = `version ${version} of ${subject} has been deleted permanently`;
     // Avro's binary encoding has no field names, so another version can read the values into the wrong fields.
     if (type === "avro") {
       throw new DanubeError(

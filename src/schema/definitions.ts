@@ -1,35 +1,3 @@
-// Brokers 0.15.1 and earlier return their internal record of a definition instead of the registered text: `"String"` or
-// `{"JsonSchema":{"raw_schema":"…","fingerprint":"…"}}`.
-
-const decoder = /* @__PURE__ */ new TextDecoder();
-
-/**
- * Extracts the registered definition from the internal record that a broker returns. Returns `""` for schema types that
- * have no definition. A response that is not such a record is returned unchanged.
- */
-export function unwrapDefinition(response: Uint8Array): string {
-  const text = decoder.decode(response);
-  const parsed = tryParseJson(text);
-  if (parsed === "Bytes" || parsed === "String" || parsed === "Number") {
-    return "";
-  }
-  const record = extractRawDefinition(parsed);
-  return record === undefined ? text : record;
-}
-
-function extractRawDefinition(parsed: unknown): string | undefined {
-  if (typeof parsed !== "object" || parsed === null) {
-    return undefined;
-  }
-  const [[kind, record] = [], ...rest] = Object.entries(parsed) as [string, unknown][];
-  const field = kind === "Avro" || kind === "JsonSchema" ? "raw_schema" : kind === "Protobuf" ? "raw_proto" : undefined;
-  if (field === undefined || rest.length > 0 || typeof record !== "object" || record === null) {
-    return undefined;
-  }
-  const raw = (record as Record<string, unknown>)[field];
-  return typeof raw === "string" ? raw : undefined;
-}
-
 /** Lists the reasons why `reader` cannot read data written with `writer`. Throws if it cannot compare them. */
 export interface Comparator {
   (reader: string, writer: string): string[];

@@ -5,7 +5,7 @@ import { objectOf, recordOf } from "./support.ts";
 
 interface Evolution {
   compatibility?: Compatibility;
-  type?: "json_schema" | "avro" | "protobuf";
+  type?: "json_schema" | "avro";
   from: object | string;
   /** Definitions that the registry accepts as the next version. */
   accepts?: (object | string)[];
@@ -46,18 +46,18 @@ export const compatibilityCases: Case[] = withRequiredFeatures(
   ["registry"],
   [
     {
-      name: "backward compatibility allows adding or removing only optional properties",
+      name: "backward compatibility allows removing properties and adding optional ones",
       async run(context) {
         const rules = {
           from: person,
           accepts: [
             objectOf({ name: "string", age: "integer", "nick?": "string", "email?": "string" }),
             objectOf({ name: "string", age: "integer" }),
+            objectOf({ name: "string", "nick?": "string" }),
           ],
           rejects: [
-            [objectOf({ name: "string", "nick?": "string" }), "'age'"],
             [objectOf({ name: "string", age: "integer", nick: "string" }), "'nick'"],
-            [objectOf({ name: "string", age: "string", "nick?": "string" }), "'age'"],
+            [objectOf({ name: "string", age: "string", "nick?": "string" }), "/properties/age"],
           ] satisfies Evolution["rejects"],
         };
         await evolve(context, rules);
@@ -65,19 +65,18 @@ export const compatibilityCases: Case[] = withRequiredFeatures(
       },
     },
     {
-      name: "forward compatibility allows removing properties and adding optional ones",
+      name: "forward compatibility allows adding properties and removing optional ones",
       run: (context) =>
         evolve(context, {
           compatibility: "forward",
           from: person,
           accepts: [
             objectOf({ name: "string", age: "integer" }),
-            objectOf({ name: "string", "nick?": "string" }),
-            objectOf({ name: "string", age: "integer", "nick?": "string", "email?": "string" }),
+            objectOf({ name: "string", age: "integer", email: "string" }),
           ],
           rejects: [
-            [objectOf({ name: "string", age: "integer", email: "string" }), "'email'"],
-            [objectOf({ name: "integer", age: "integer" }), "'name'"],
+            [objectOf({ name: "string", "nick?": "string" }), "'age'"],
+            [objectOf({ name: "integer", age: "integer" }), "/properties/name"],
           ],
         }),
     },
@@ -125,18 +124,18 @@ export const compatibilityCases: Case[] = withRequiredFeatures(
               "cannot read",
             ],
             [{ ...recordOf({ name: "name", type: "string" }), name: "Other" }, "cannot read"],
+            [recordOf({ name: "name", type: "int" }), "cannot read"],
           ],
         }),
     },
     {
-      name: "the registry does not check the compatibility of Protobuf definitions",
-      run: (context) =>
-        evolve(context, {
-          compatibility: "full",
-          type: "protobuf",
-          from: 'syntax = "proto3"; message A { string name = 1; }',
-          accepts: ['syntax = "proto3"; message B { int32 name = 1; }', "not even a definition"],
-        }),
+      name: "a subject keeps its type in every compatibility mode",
+      async run({ connect, subject }) {
+        const { schemas } = connect();
+        await schemas.register(subject(), { type: "string" });
+        await schemas.setCompatibility(subject(), "none");
+        equal(await codeOf(schemas.register(subject(), { type: "number" })), "SCHEMA_INCOMPATIBLE");
+      },
     },
     {
       name: "checks a new schema version against the latest version only",
@@ -164,11 +163,11 @@ export const compatibilityCases: Case[] = withRequiredFeatures(
         await schemas.register(subject(), { type, definition: objectOf({ id: "integer", "name?": "string" }) });
         const compatibleSchema = objectOf({ id: "integer", "name?": "string", "email?": "string" });
         equal(await schemas.check(subject(), { type, definition: compatibleSchema }), { compatible: true, errors: [] });
-        const breaking = { type, definition: objectOf({ name: "string" }) } as const;
+        const breaking = { type, definition: objectOf({ id: "integer", name: "string", email: "string" }) } as const;
         const { compatible, errors } = await schemas.check(subject(), breaking);
         equal([compatible, errors.length], [false, 2], `two reasons, got ${errors}`);
         ok(
-          errors.some((error) => error.includes("'id'")) && errors.some((error) => error.includes("'name'")),
+          errors.some((error) => error.includes("'email'")) && errors.some((error) => error.includes("'name'")),
           `${errors}`,
         );
         equal((await schemas.check(subject(), { ...breaking, compatibility: "none" })).compatible, true, "with none");

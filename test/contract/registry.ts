@@ -3,7 +3,6 @@ import { type Case, withRequiredFeatures } from "./fixture.ts";
 import { objectOf, recordOf } from "./support.ts";
 
 const jsonText = `{ "type": "object",  "properties": {"name": {"type": "string"}} }`;
-const proto = 'syntax = "proto3";\nmessage Order { string id = 1; }\n';
 
 /** `danube.schemas`: subjects and their versions. */
 export const registryCases: Case[] = withRequiredFeatures(
@@ -17,7 +16,6 @@ export const registryCases: Case[] = withRequiredFeatures(
         const kinds = [
           { type: "json_schema", definition: jsonText },
           { type: "avro", definition: avroText },
-          { type: "protobuf", definition: proto },
           { type: "string", definition: "" },
           { type: "number", definition: "" },
           { type: "bytes", definition: "" },
@@ -86,8 +84,9 @@ export const registryCases: Case[] = withRequiredFeatures(
         const { schemas } = connect();
         for (const type of ["bytes", "string", "number"] as const) {
           await schemas.register(subject(type), { type });
-          const reregistered = await schemas.register(subject(type), { type, definition: "whatever" });
+          const reregistered = await schemas.register(subject(type), { type });
           equal([reregistered.version, reregistered.isNewVersion], [1, false], type);
+          equal(await codeOf(schemas.register(subject(type), { type, definition: "x" })), "SCHEMA_REJECTED", type);
         }
       },
     },
@@ -101,6 +100,8 @@ export const registryCases: Case[] = withRequiredFeatures(
           versions: () => schemas.versions(missing),
           setCompatibility: () => schemas.setCompatibility(missing, "full"),
           check: () => schemas.check(missing, { type: "string" }),
+          delete: () => schemas.delete(missing, 1),
+          deleteSubject: () => schemas.deleteSubject(missing),
         })) {
           equal(await codeOf(call()), "SCHEMA_NOT_FOUND", label);
         }
@@ -121,8 +122,6 @@ export const registryCases: Case[] = withRequiredFeatures(
         equal((await schemas.get(schemaId, 1)).definition, jsonText);
         equal(await codeOf(schemas.get(2n ** 63n)), "SCHEMA_NOT_FOUND", "unknown ID");
         equal(await codeOf(schemas.get(schemaId, 3)), "SCHEMA_NOT_FOUND", "version");
-        await schemas.delete(subject(), 1);
-        equal(await codeOf(schemas.get(schemaId, 1)), "SCHEMA_NOT_FOUND", "version that was deleted");
       },
     },
     {
@@ -147,6 +146,7 @@ export const registryCases: Case[] = withRequiredFeatures(
           ["avro", "nonsense"],
           ["json_schema", "{"],
           ["json_schema", { type: "no such type" }],
+          ["json_schema", { description: "x".repeat(256 * 1024) }],
         ] as const) {
           equal(await codeOf(schemas.register(subject(), { type, definition })), "SCHEMA_REJECTED", String(definition));
         }
@@ -199,20 +199,48 @@ export const registryCases: Case[] = withRequiredFeatures(
       },
     },
     {
-      name: "schemas.delete() removes a version from the subject's version list",
+      name: "schemas.delete() hides a version, but keeps its number and definition",
       async run({ connect, subject }) {
         const { schemas } = connect();
         const type = "json_schema";
-        await schemas.register(subject(), { type, definition: {} });
-        await schemas.register(subject(), { type, definition: objectOf({ "name?": "string" }) });
+        const { schemaId } = await schemas.register(subject(), { type, definition: objectOf({ id: "string" }) });
+        const definition = JSON.stringify(objectOf({ id: "string", "name?": "string" }));
+        await schemas.register(subject(), { type, definition });
         const remainingVersions = async () => (await schemas.versions(subject())).map(({ version }) => version);
-        await schemas.delete(subject(), 1);
-        equal(await remainingVersions(), [2]);
         await schemas.delete(subject(), 2);
-        equal(await remainingVersions(), []);
-        equal((await schemas.latest(subject())).version, 2);
-        await schemas.delete(subject(), 7);
-        await schemas.delete(subject("missing"), 1);
+        await schemas.delete(subject(), 2);
+        equal([await remainingVersions(), (await schemas.latest(subject())).version], [[1], 1]);
+        equal((await schemas.get(schemaId, 2)).definition, definition);
+        equal(await codeOf(schemas.delete(subject(), 7)), "SCHEMA_NOT_FOUND");
+        await schemas.register(subject(), { type, definition });
+        equal(await remainingVersions(), [1, 3]);
+      },
+    },
+    {
+      name: "schemas.deleteSubject() hides a subject until it is registered again, with any type",
+      async run({ connect, subject }) {
+        const { schemas } = connect();
+        const { schemaId } = await schemas.register(subject(), { type: "json_schema", definition: jsonText });
+        await schemas.deleteSubject(subject());
+        equal(await codeOf(schemas.latest(subject())), "SCHEMA_NOT_FOUND");
+        equal(await schemas.versions(subject()), []);
+        ok(
+          (await schemas.subjects()).every((entry) => entry.subject !== subject()),
+          "the subject not to be listed",
+        );
+        const restored = await schemas.register(subject(), { type: "string" });
+        equal([restored.schemaId, restored.version], [schemaId, 2]);
+        equal((await schemas.get(schemaId, 1)).definition, jsonText);
+      },
+    },
+    {
+      name: "a definition that looks like the record of an old registry is returned unchanged",
+      async run({ connect, subject }) {
+        const { schemas } = connect();
+        const { fingerprint } = await schemas.register(subject("inner"), { type: "json_schema", definition: {} });
+        const definition = JSON.stringify({ JsonSchema: { raw_schema: "{}", fingerprint } });
+        await schemas.register(subject(), { type: "json_schema", definition });
+        equal((await schemas.latest(subject())).definition, definition);
       },
     },
     {
@@ -245,8 +273,8 @@ export const registryCallCases: Case[] = [
     async run({ refusing: [unreachable], connect }) {
       const { schemas } = connect({ brokers: unreachable });
       const invalidCases: [string, () => Promise<unknown>][] = [
-        ["subject", () => schemas.register("/slash", { type: "string" })],
-        ["subject", () => schemas.register("slash/", { type: "string" })],
+        ["subject", () => schemas.register("shop/orders", { type: "string" })],
+        ["subject", () => schemas.deleteSubject("_orders")],
         ["subject", () => schemas.latest("")],
         ["type", () => schemas.register("s", { type: "json" as "json_schema" })],
         ["definition", () => schemas.register("s", { type: "avro" })],

@@ -114,7 +114,7 @@ export const schemaBasicCases: Case[] = [
     },
   },
   {
-    name: "delivers every message when eight clients concurrently bind a topic to a subject",
+    name: "delivers every message when eight clients concurrently register its subject",
     async run({ urls, connect, topic, subject, read }) {
       const name = topic();
       const dispatch = "reliable";

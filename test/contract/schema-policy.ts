@@ -20,7 +20,7 @@ export const schemaPolicyCases: Case[] = withRequiredFeatures(
         await accepted(danube, context, "text", text(subject("text")), ["", "日本"]);
         await accepted(danube, context, "int64", int64(subject("int64")), [-1n]);
         await accepted(danube, context, "double", double(subject("double")), [0.5]);
-        await accepted(danube, context, "float", raw(subject("float"), "number"), [new Uint8Array(4)]);
+        await accepted(danube, context, "proto", protobuf(subject("proto"), MsgIDSchema), [{ topicName: "x" }]);
         await accepted(danube, context, "json", json(subject("json"), { schema: orders }), [
           { id: 1 },
           { id: 2, note: "x" },
@@ -48,8 +48,8 @@ export const schemaPolicyCases: Case[] = withRequiredFeatures(
           context,
           "number",
           raw(subject("number"), "number"),
-          new Uint8Array(3),
-          utf8("8 bytes."),
+          new Uint8Array(8),
+          utf8("-1.5e3"),
         );
         await expectRejected(
           danube,
@@ -92,16 +92,13 @@ export const schemaPolicyCases: Case[] = withRequiredFeatures(
       async run(context) {
         const { connect, subject } = context;
         const danube = connect();
-        const sendTagged = async <T>(label: string, schema: Schema<T, unknown>, value: T) => {
-          const { send } = await checkedProducer(danube, context, label, schema, { policy: "enforce" });
-          await send(value);
-        };
-        await sendTagged("text", raw(subject("text"), "string"), Uint8Array.of(0xff));
-        await sendTagged("proto", protobuf(subject("proto"), MsgIDSchema), { topicName: "x" });
+        const schema = raw(subject(), "string");
+        const { send } = await checkedProducer(danube, context, "text", schema, { policy: "enforce" });
+        await send(Uint8Array.of(0xff));
       },
     },
     {
-      name: 'the "warn" and "none" policies accept messages without a schema ID',
+      name: 'the "warn" and "none" policies accept invalid payloads and messages without a schema ID',
       async run(context) {
         const { connect, topic, subject } = context;
         const danube = connect();
@@ -109,16 +106,26 @@ export const schemaPolicyCases: Case[] = withRequiredFeatures(
         const tagged = await danube.createProducer({ topic: topic(), schema });
         const untagged = await danube.createProducer({ topic: topic(), name: "unmarked" });
         const { schemaId } = await danube.schemas.latest(subject());
-        const begin = { subject: subject(), schemaId, policy: "warn", payloadValidation: false };
-        equal(await danube.schemas.topicConfig(topic()), begin as typeof begin & { policy: "warn" });
-        await tagged.send(new Uint8Array(3));
-        await untagged.send("x");
-        await danube.schemas.validationPolicy(topic(), { policy: "warn", payloadValidation: true });
-        equal(await failure(tagged.send(new Uint8Array(3))), "SCHEMA_REJECTED rejected");
-        await untagged.send("x");
-        await danube.schemas.validationPolicy(topic(), { policy: "none", payloadValidation: true });
-        await tagged.send(new Uint8Array(3));
-        await untagged.send("x");
+        const initial = { subject: subject(), schemaId, policy: "none" as const, payloadValidation: false };
+        equal(await danube.schemas.topicConfig(topic()), initial);
+        for (const policy of ["warn", "none"] as const) {
+          await danube.schemas.validationPolicy(topic(), { policy, payloadValidation: true });
+          await tagged.send(new Uint8Array(3));
+          await untagged.send("x");
+        }
+      },
+    },
+    {
+      name: "payload validation uses the version of each message",
+      async run(context) {
+        const { connect, topic, subject } = context;
+        const danube = connect();
+        const first = await checkedProducer(danube, context, "orders", raw(subject(), "json_schema", orders));
+        const next = objectOf({ "id?": "integer", "note?": "string" });
+        const schema = json(subject(), { schema: next, register: "evolve" });
+        const second = await danube.createProducer({ topic: topic("orders"), name: "second", schema });
+        equal(await failure(first.send(new TextEncoder().encode("{}"))), "SCHEMA_REJECTED rejected");
+        await second.send({});
       },
     },
   ],

@@ -25,18 +25,12 @@ export const schemaCases: Case[] = withRequiredFeatures(
       },
     },
     {
-      name: "supports subjects with slashes, spaces and non-ASCII characters",
+      name: "supports subjects with punctuation, non-ASCII characters and 255 bytes",
       needs: ["topicSchemaConfig"],
       async run({ connect, topic, subject, read }) {
         const danube = connect();
-        for (const [i, name] of [
-          "team/orders/v1",
-          "order events",
-          " a ",
-          "a//b",
-          "Größe: ½ (é)",
-          "x?y#z%20",
-        ].entries()) {
+        const padding = "x".repeat(255 - subject().length - 3);
+        for (const [i, name] of [".team.orders.", "_Größe:½(é)", "x?y#z%20\\", `${padding}é`].entries()) {
           const subjectName = `${subject()}${name}${i}`;
           const schema = json(subjectName, { schema: objectOf({ id: "integer" }) });
           const { send } = await danube.createProducer({ topic: topic(String(i)), schema, dispatch: "reliable" });
@@ -141,9 +135,9 @@ export const schemaCases: Case[] = withRequiredFeatures(
           await send({ id: 1 });
         }
         equal(versionsOf(await reader.take(4)), [1, 2, 2, 1]);
-        const error = await rejection(create("breaking", { "name?": "string" }));
+        const error = await rejection(create("breaking", { id: "string" }));
         equal((error as { code?: string }).code, "SCHEMA_INCOMPATIBLE");
-        ok(error.message.includes("'id'"), `the incompatible property in: ${error.message}`);
+        ok(error.message.includes("id: "), `the incompatible property in: ${error.message}`);
         equal(await codeOf(create("required", { id: "integer", name: "string" })), "SCHEMA_INCOMPATIBLE");
         equal((await danube.schemas.versions(subject())).length, 2, "versions");
       },
@@ -179,7 +173,7 @@ export const schemaCases: Case[] = withRequiredFeatures(
         await check(double(subject("gauge")), "number", 0.5);
         await check(json(subject("any")), "json_schema", { id: 1 });
         await check(json(subject("events"), { schema: definition }), "json_schema", { id: 1 });
-        await check(protobuf(subject("proto"), MsgIDSchema), "protobuf", { topicName: "x" });
+        await check(protobuf(subject("proto"), MsgIDSchema), "bytes", { topicName: "x" });
         await check({ subject: subject("own"), encode: () => Uint8Array.of(1) }, "bytes", "x");
         await check(raw(subject("typed"), "json_schema", definition), "json_schema", Uint8Array.of(1));
         equal((await danube.schemas.latest(subject("typed"))).definition, JSON.stringify(definition));
@@ -203,7 +197,7 @@ export const schemaCases: Case[] = withRequiredFeatures(
       },
     },
     {
-      name: "every schema ID is valid when eight clients concurrently bind a topic to a subject",
+      name: "eight clients that concurrently register a subject use one schema ID",
       needs: ["schemaById"],
       async run({ urls, connect, topic, subject, read }) {
         const name = topic();
@@ -216,10 +210,10 @@ export const schemaCases: Case[] = withRequiredFeatures(
             await send({ id });
           }),
         );
-        // Brokers may assign several schema IDs in this race, of which one is kept.
         const { schemas } = connect();
-        for (const { schemaId, schemaVersion } of await reader.take(8)) {
-          equal((await schemas.get(schemaId ?? 0n, schemaVersion)).subject, subject());
+        const { schemaId } = await schemas.latest(subject());
+        for (const message of await reader.take(8)) {
+          equal([message.schemaId, message.schemaVersion], [schemaId, 1]);
         }
         equal((await schemas.versions(subject())).length, 1, "versions");
       },

@@ -34,17 +34,45 @@ export const topicSchemaCases: Case[] = withRequiredFeatures(
       },
     },
     {
-      name: "the first producer with a schema binds a schemaless topic to a subject",
+      name: "a producer does not bind a topic that already exists",
       async run({ connect, topic, subject }) {
         const danube = connect();
-        const plainProducer = await danube.createProducer({ topic: topic(), name: "plain" });
-        const begin = await danube.schemas.topicConfig(topic());
-        equal(begin, { subject: undefined, schemaId: undefined, policy: "warn", payloadValidation: false });
-        const { send } = await danube.createProducer({ topic: topic(), name: "marked", schema: text(subject("a")) });
-        const other = danube.createProducer({ topic: topic(), name: "other", schema: text(subject("b")) });
-        equal(await codeOf(other), "SCHEMA_MISMATCH");
-        await send("x");
-        await plainProducer.send("y");
+        await danube.createProducer({ topic: topic(), name: "plain" });
+        for (const name of ["a", "b"]) {
+          const { send } = await danube.createProducer({ topic: topic(), name, schema: text(subject(name)) });
+          await send("x");
+        }
+        const unbound = { subject: undefined, schemaId: undefined, policy: "none" as const, payloadValidation: false };
+        equal(await danube.schemas.topicConfig(topic()), unbound);
+      },
+    },
+    {
+      name: "a producer binds a topic that it creates with an intent",
+      needs: ["intents"],
+      needsAdmin: true,
+      async run({ connect, topic, subject }) {
+        const { createProducer, schemas } = connect();
+        for (const options of [{ topic: topic("plain") }, { topic: topic("parts"), partitions: 2 }]) {
+          await createProducer({ ...options, schema: text(subject()), create: { intent: "event_stream" } });
+          equal((await schemas.topicConfig(options.topic)).subject, subject(), options.topic);
+        }
+      },
+    },
+    {
+      name: "a running producer outlives the deletion of its subject, and the topic stays bound",
+      async run({ connect, topic, subject, read }) {
+        const { createProducer, schemas } = connect();
+        const { send } = await createProducer({ topic: topic(), schema: text(subject()), dispatch: "reliable" });
+        const reader = await read(topic());
+        await schemas.validationPolicy(topic(), { policy: "enforce", payloadValidation: true });
+        await schemas.deleteSubject(subject());
+        await send("running");
+        equal((await schemas.topicConfig(topic())).subject, subject());
+        equal(await codeOf(schemas.ofTopic(topic())), "SCHEMA_NOT_FOUND");
+        const refused = createProducer({ topic: topic(), name: "b", schema: text(subject(), { register: false }) });
+        equal(await codeOf(refused), "SCHEMA_NOT_FOUND");
+        await (await createProducer({ topic: topic(), name: "c", schema: text(subject()) })).send("restoring");
+        equal(versionsOf(await reader.take(2)), [1, 2]);
       },
     },
     {
@@ -89,24 +117,20 @@ export const topicSchemaCases: Case[] = withRequiredFeatures(
       },
     },
     {
-      name: "a topic's schema settings are visible through every seed broker",
+      name: "a topic's schema settings can be changed through every seed broker, and apply immediately",
       async run({ urls, connect, topic, subject }) {
-        const topics = ["a", "b", "c"].map((label) => topic(label));
-        const all = connect();
-        await Promise.all(topics.map((name) => all.createProducer({ topic: name })));
-        const { schemaId } = await all.schemas.register(subject(), { type: "string" });
-        const clients = urls.map((url) => connect({ brokers: url }));
-        for (const name of topics) {
-          await all.schemas.configureTopic(name, { subject: subject(), policy: "none" });
-          for (const [i, { schemas }] of clients.entries()) {
-            const payloadValidation = i % 2 === 0;
-            await schemas.configureTopic(name, { subject: subject(), policy: "enforce", payloadValidation });
-            await schemas.validationPolicy(name, { policy: "warn", payloadValidation });
-            for (const client of clients) {
-              const config = { subject: subject(), schemaId, policy: "warn" as const, payloadValidation };
-              equal(await client.schemas.topicConfig(name), config, `${name} by seed ${i}`);
-            }
-          }
+        const danube = connect();
+        const { schemaId } = await danube.schemas.register(subject(), { type: "string" });
+        const { send } = await danube.createProducer({ topic: topic() });
+        for (const [i, url] of urls.entries()) {
+          const { schemas } = connect({ brokers: url });
+          const payloadValidation = i % 2 === 0;
+          await schemas.configureTopic(topic(), { subject: subject(), policy: "enforce" });
+          equal(await outcomeOf(send("x")), "SCHEMA_REJECTED rejected", `by seed ${i}`);
+          await schemas.validationPolicy(topic(), { policy: "warn", payloadValidation });
+          await send("x");
+          const config = { subject: subject(), schemaId, policy: "warn" as const, payloadValidation };
+          equal(await schemas.topicConfig(topic()), config, `by seed ${i}`);
         }
       },
     },

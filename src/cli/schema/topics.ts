@@ -1,8 +1,7 @@
 import type { TopicSchemaConfig, ValidationPolicy } from "../../registry/schemas.ts";
-import type { SchemaType } from "../../schema/schema.ts";
 import { type Command, defineCommand, type WithSummary } from "../command.ts";
 import type { Values } from "../options.ts";
-import { print, printError, toJson } from "../output.ts";
+import { print, toJson } from "../output.ts";
 import { toSingleLine } from "../table.ts";
 import { parseChoice } from "../usage.ts";
 import { registryOptions, withRegistry } from "./registry.ts";
@@ -20,8 +19,8 @@ const payloadOption = {
   },
 } as const;
 
-const policyHelp = `  none       accept the message
-  warn       accept the message and log a warning (default for new topics)
+const policyHelp = `  none       accept the message (default)
+  warn       accept the message and log a warning
   enforce    reject the message`;
 
 export const attach: WithSummary<Command> = {
@@ -48,8 +47,7 @@ ${policyHelp}
       const config = await withRegistry(values, async (schemas) => {
         const options = { subject, ...mergeSettings(await schemas.topicConfig(topic), values, values.policy) };
         await schemas.configureTopic(topic, options);
-        const { schemaId, type } = await schemas.latest(subject);
-        return { ...options, schemaId, type };
+        return { ...options, schemaId: (await schemas.latest(subject)).schemaId };
       });
       printConfig(topic, config, values.json);
       return 0;
@@ -76,8 +74,7 @@ ${policyHelp}
         if (newPolicy !== undefined || values["payload-validation"] !== undefined) {
           await schemas.validationPolicy(topic, options);
         }
-        const type = current.subject === undefined ? undefined : (await schemas.latest(current.subject)).type;
-        return { ...current, ...options, type };
+        return { ...current, ...options };
       });
       printConfig(topic, config, values.json);
       return 0;
@@ -96,17 +93,8 @@ function mergeSettings(
   };
 }
 
-/** Limitations of payload validation in brokers 0.15.1 and earlier. */
-const limitations: { readonly [type in SchemaType]?: string } = {
-  avro: "Danube 0.15.1 and earlier accept only Avro container files; use danube produce --avro-encoding container",
-};
-
-function printConfig(
-  topic: string,
-  config: TopicSchemaConfig & { type: SchemaType | undefined },
-  asJson = false,
-): void {
-  const { subject, schemaId, policy, payloadValidation, type } = config;
+function printConfig(topic: string, config: TopicSchemaConfig, asJson = false): void {
+  const { subject, schemaId, policy, payloadValidation } = config;
   const isValidated = payloadValidation && policy !== "none";
   print(
     asJson
@@ -115,8 +103,4 @@ function printConfig(
           `${topic}: ${subject ?? "no subject"}, policy ${policy}, payloads are ${isValidated ? "" : "not "}validated`,
         ),
   );
-  const limitation = type && limitations[type];
-  if (isValidated && limitation) {
-    printError(`danube: ${limitation}`);
-  }
 }

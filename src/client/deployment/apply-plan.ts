@@ -33,7 +33,8 @@ export async function applyPlan(clients: DeploymentClients, inspection: Inspecti
     changes.push(existing ? `grew ${topic} to ${partitions} partitions` : `created ${topic}`);
   }
   await setMissingPolicies(admin, { ...plan, subscriptions });
-  await attach(clients, { ...plan, subscriptions });
+  await createSubscriptions(clients, { ...plan, subscriptions });
+  const isBound = await bindSubject(clients, plan);
 
   const missing = await findMissing();
   if (missing.length > 0) {
@@ -41,8 +42,8 @@ export async function applyPlan(clients: DeploymentClients, inspection: Inspecti
   }
   checkGrowth(growth, plan);
   changes.push(...added.map((name) => `created subscription ${name} of ${topic}`));
-  if (existing && !existing.subject && schema?.subject !== undefined) {
-    changes.push(`attached ${schema.subject} to ${topic}`);
+  if (existing && isBound) {
+    changes.push(`attached ${schema?.subject} to ${topic}`);
   }
   return changes;
 }
@@ -70,8 +71,20 @@ function isBrokerDefault(policy: FailurePolicy): boolean {
   return Object.entries(resolvePolicy({})).every(([key, value]) => Reflect.get(policy, key) === value);
 }
 
-/** A producer attaches its subject, and creates the missing subscriptions without disturbing running consumers. */
-async function attach({ danube, admin }: DeploymentClients, plan: DesiredTopic): Promise<void> {
+/** Binds the topic to its subject, unless it has one. Returns whether it did. An operator's validation policy is kept. */
+async function bindSubject(
+  { danube: { schemas } }: DeploymentClients,
+  { topic, schema }: DesiredTopic,
+): Promise<boolean> {
+  if (schema?.subject === undefined || (await schemas.topicConfig(topic)).subject !== undefined) {
+    return false;
+  }
+  await schemas.configureTopic(topic, { subject: schema.subject, policy: "none" });
+  return true;
+}
+
+/** A producer creates the missing subscriptions without disturbing running consumers. It also checks the subject. */
+async function createSubscriptions({ danube, admin }: DeploymentClients, plan: DesiredTopic): Promise<void> {
   const { topic, schema, dispatch } = plan;
   const subscriptions = plan.subscriptions.length > 0 ? plan.subscriptions : undefined;
   const producer = await danube.createProducer<never>({ topic, schema, dispatch, subscriptions, admin, create: false });

@@ -21,8 +21,8 @@ export interface Deployment {
 
 /**
  * Creates whatever a definition needs and the brokers lack: the schema version, namespaces, dead-letter topics, the
- * topic, its partitions, and its subscriptions with their failure policies. Run it from one job before the services
- * start. It is idempotent, deletes nothing, and ignores the options `create` and `register`.
+ * topic, its partitions, its binding to the subject, and its subscriptions with their failure policies. Run it from one
+ * job before the services start. It is idempotent, deletes nothing, and ignores the options `create` and `register`.
  *
  * Before it writes anything, it rejects with:
  *

@@ -24,7 +24,7 @@ export interface DesiredTopic {
 export interface Inspection {
   readonly plan: DesiredTopic;
   /** `undefined` if the topic is missing. `partitions` is 0 if it is not partitioned. */
-  readonly existing: { readonly partitions: number; readonly subject: string | undefined } | undefined;
+  readonly existing: { readonly partitions: number } | undefined;
   readonly differences: string[];
 }
 
@@ -48,7 +48,7 @@ export async function inspectTopic({ danube, admin }: DeploymentClients, plan: D
   }
 
   const plannedSubject = plan.schema?.subject;
-  const subject = plannedSubject && (await danube.schemas.ofTopic(topic))?.subject;
+  const subject = plannedSubject && (await danube.schemas.topicConfig(topic)).subject;
   if (subject && subject !== plannedSubject) {
     throw new DanubeError("SCHEMA_MISMATCH", `${topic} uses the subject ${subject}, not ${plannedSubject}`);
   }
@@ -64,7 +64,7 @@ export async function inspectTopic({ danube, admin }: DeploymentClients, plan: D
   if (partitions > planned) {
     differences.push(`${topic} has ${partitions} partitions, and the definition ${planned || "none"}`);
   }
-  return { plan, existing: { partitions, subject }, differences };
+  return { plan, existing: { partitions }, differences };
 }
 
 function countPartitions({ topic, partitions }: TopicDescription): number {

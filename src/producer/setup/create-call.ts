@@ -1,12 +1,11 @@
 import type { SchemaReference } from "../../../gen/danube/danube_api_wire.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
+import { classify } from "../../cluster/errors/error-table.ts";
 import type { AbortableCallOptions, CreatedProducer, ProducerSettings } from "../../protocol/dialect.ts";
 import type { Protocol } from "../../protocol/protocol.ts";
 import type { RegistryClient } from "../../registry/registry-client.ts";
 import type { ResolvedSchema } from "../../registry/resolve.ts";
 import type { Schema } from "../../schema/schema.ts";
-import { isStatusFailure } from "../../transport/call-failure.ts";
-import * as Code from "../../wire/code.ts";
 import { latestGeneration } from "../../wire/generation.ts";
 
 /** Calls CreateProducer for a topic or partition, in the protocol version that the broker supports. */
@@ -27,14 +26,22 @@ export function createProducerCall(
 ): CreateProducerCall {
   let cachedSchema: ResolvedSchema | undefined;
 
-  async function replaceStale(stale: ResolvedSchema, { resolver }: RegistryClient, signal: AbortSignal) {
+  function forget(stale: ResolvedSchema, { resolver }: RegistryClient): void {
     // Another partition may have noticed first.
     if (cachedSchema === stale) {
       cachedSchema = undefined;
       resolver.invalidate(stale.reference.subject);
     }
-    cachedSchema ??= await resolver.resolve(schema, signal);
-    return cachedSchema;
+  }
+
+  /** CreateProducer specifies only the subject, so it does not reveal that the registry has lost or reused the ID. */
+  async function refresh(known: ResolvedSchema, client: RegistryClient, target: Target, signal: AbortSignal) {
+    if (!(await client.isStale(known, target))) {
+      return known;
+    }
+    forget(known, client);
+    cachedSchema ??= await client.resolver.resolve(schema, signal);
+    return cachedSchema ?? known;
   }
 
   return (target, settings, limits) =>
@@ -48,26 +55,30 @@ export function createProducerCall(
           generation === latestGeneration
             ? (cachedSchema ?? (await registry?.resolver.resolve(schema, limits.signal)))
             : undefined;
-        const schemaTag = cachedSchema;
-        if (!schemaTag || !registry) {
+        if (!cachedSchema || !registry) {
           return create();
         }
-        try {
-          const created = await registry.createProducer(schemaTag.reference, settings.topic, settings.isNew, create);
-          // CreateProducer specifies only the subject, which another client may have registered under a new ID.
-          const isStale = settings.wasRegistered && (await registry.isStale(schemaTag, target));
-          return {
-            ...created,
-            schemaTag: isStale ? await replaceStale(schemaTag, registry, limits.signal) : schemaTag,
-          };
-        } catch (reason) {
-          // The registry may have been reset, in which case the schema must be registered again.
-          if (isStatusFailure(reason) && reason.status === Code.FailedPrecondition) {
-            cachedSchema = undefined;
+        const confirm = (known: ResolvedSchema) =>
+          settings.wasRegistered ? refresh(known, registry, target, limits.signal) : known;
+        // A broker creates a topic even if the subject is missing, and no later producer can bind it.
+        const resolved = settings.isNew ? await confirm(cachedSchema) : cachedSchema;
+        const created = await create(disambiguateReference(resolved.reference)).catch((reason) => {
+          if (classify("CreateProducer", reason, settings.topic).error.code === "SCHEMA_NOT_FOUND") {
+            forget(resolved, registry);
           }
           throw reason;
-        }
+        });
+        return { ...created, schemaTag: await confirm(resolved) };
       },
       limits.signal,
     );
+}
+
+/**
+ * Adds a pinned version to a schema reference, so that Danube 0.5 fails to decode the request instead of mistaking the
+ * subject for the name of a bytes schema. Danube 0.5 expects bytes in the field that now holds the pinned version.
+ * Danube 0.6 or later is unaffected, because the last field of a oneof wins.
+ */
+function disambiguateReference(reference: SchemaReference): SchemaReference {
+  return { pinnedVersion: 1, ...reference };
 }

@@ -367,17 +367,30 @@ describe("delete", () => {
       stderr: "",
     });
     expect(await danube.schemas.versions(subject)).toMatchObject([{ version: 2 }]);
-    // The broker would report success for a version that does not exist.
     const message = `version 1 of ${subject} not found; available versions: 2`;
     expect(await failure(["delete", subject, "1", "--yes"])).toMatchObject({ code: "SCHEMA_NOT_FOUND", message });
   });
 
-  test("warns that registering a definition again does not restore a deleted version", async () => {
+  test("registers a deleted definition as a new version, and still prints the deleted one", async () => {
     const subject = await subjectWith(record("a"));
     await danube.schemas.delete(subject, 1);
-    const { code, stderr } = await schema(["register", subject, "--type", "avro"], record("a"));
-    expect(code).toBe(0);
-    expect(stderr).toContain("version 1 was deleted");
+    const result = await schema(["register", subject, "--type", "avro"], record("a"));
+    expect(result).toEqual({ code: 0, stdout: expect.stringContaining("version 2 (new)"), stderr: "" });
+    expect(await schema(["get", subject, "1"])).toMatchObject({ code: 0, stdout: record("a") });
+  });
+
+  test("delete-subject requires --yes, and keeps the definitions for stored messages", async () => {
+    const subject = await subjectWith(record("a"), record("b"));
+    const { schemaId } = await danube.schemas.latest(subject);
+    const unconfirmed = await schema(["delete-subject", subject]);
+    expect(unconfirmed).toEqual({ code: 2, stdout: "", stderr: expect.stringContaining(`all versions of ${subject}`) });
+    expect(await danube.schemas.versions(subject)).toHaveLength(2);
+
+    const confirmed = await schema(["delete-subject", subject, "--yes"]);
+    expect(confirmed).toEqual({ code: 0, stdout: `${subject}: deleted\n`, stderr: "" });
+    expect(await danube.schemas.versions(subject)).toEqual([]);
+    expect(await danube.schemas.get(schemaId, 1)).toMatchObject({ definition: record("a") });
+    expect(await failure(["delete-subject", subject, "--yes"])).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
   });
 });
 
@@ -391,7 +404,7 @@ test("schema attach and schema policy update only the specified topic settings",
     return [stdout, stderr];
   };
   expect(await outputOf("policy", topic)).toEqual([
-    `${topic}: no subject, policy warn, payloads are not validated\n`,
+    `${topic}: no subject, policy none, payloads are not validated\n`,
     "",
   ]);
   const attached = `${topic}: ${subject}, policy enforce, payloads are not validated\n`;
@@ -400,7 +413,7 @@ test("schema attach and schema policy update only the specified topic settings",
 
   expect(await outputOf("policy", topic, "--payload-validation", "on")).toEqual([
     `${topic}: ${subject}, policy enforce, payloads are validated\n`,
-    expect.stringContaining("accept only Avro container files"),
+    "",
   ]);
   const [asJson = ""] = await outputOf("policy", topic, "none", "--json");
   const { schemaId } = await danube.schemas.latest(subject);

@@ -45,7 +45,8 @@ async function start(sim: Simulation, broker: BrokerOptions) {
 describe.each<[string, BrokerOptions]>([
   ["a standalone 0.15", { generation: "0.15", faults: "0.15.1" }],
   ["a cluster of 0.15", { generation: "0.15", faults: "0.15.1", brokers: 3 }],
-  ["a cluster of 0.19", { generation: "0.23", brokers: 3 }],
+  ["a standalone broker", {}],
+  ["a cluster", { brokers: 3 }],
 ])("on %s", (_, broker) => {
   scenario("creates everything once", async (sim) => {
     const { app, admin, danube, deploy, publish, read } = await start(sim, broker);
@@ -135,7 +136,8 @@ describe("refuses a conflict before it writes", () => {
   };
 
   scenario.each(Object.keys(conflicts))("%s", async (sim, name) => {
-    const fixture = await start(sim, { generation: "0.15" });
+    // Only brokers that cannot seek have to refuse an unlisted subscription.
+    const fixture = await start(sim, name === "an unlisted subscription" ? { generation: "0.15" } : {});
     const { cluster, danube, deploy, schemaOf } = fixture;
     const [code, prepare] = conflicts[name] ?? expect.unreachable();
     await prepare(fixture);
@@ -166,11 +168,27 @@ scenario("replaces the policy that a broker has stored for the first consumer", 
   expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({ maxRedeliveryCount: 1_000_000 });
 });
 
-scenario("attaches the subject to an existing topic", async (sim) => {
-  const { deploy } = await start(sim, { generation: "0.15" });
-  await deploy({ schema: undefined });
-  const { changes } = await deploy();
-  expect(changes).toEqual(["registered version 1 of orders-value", `attached orders-value to ${topic}`]);
+scenario.each([undefined, 2])(
+  "binds an existing topic with %s partitions once, and keeps its policy",
+  async (sim, partitions) => {
+    const { danube, deploy } = await start(sim, { brokers: 3 });
+    const subject = "orders-value";
+    await deploy({ partitions, schema: undefined });
+    const { changes } = await deploy({ partitions });
+    expect(changes).toEqual([`registered version 1 of ${subject}`, `attached ${subject} to ${topic}`]);
+    expect(await danube.schemas.topicConfig(topic)).toMatchObject({ subject, policy: "none" });
+    await danube.schemas.validationPolicy(topic, { policy: "enforce" });
+    expect((await deploy({ partitions })).changes).toEqual([]);
+    expect(await danube.schemas.topicConfig(topic)).toMatchObject({ subject, policy: "enforce" });
+  },
+);
+
+scenario("restores a deleted subject, and refuses another one", async (sim) => {
+  const { danube, deploy, schemaOf } = await start(sim, {});
+  await deploy();
+  await danube.schemas.deleteSubject("orders-value");
+  await expect(deploy({ schema: schemaOf([], "other") })).rejects.toMatchObject({ code: "SCHEMA_MISMATCH" });
+  expect((await deploy()).changes).toEqual(["registered version 2 of orders-value"]);
 });
 
 scenario("does not lock out a named consumer that is offline during a move", async (sim) => {

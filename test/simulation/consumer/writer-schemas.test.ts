@@ -22,8 +22,10 @@ async function start(sim: Simulation, dispatch: "reliable" | "non-reliable" = "r
 scenario.slow.each([
   { code: 14 },
   { code: 8 },
+  { code: 12 },
   { code: 16 },
-  { code: 13, message: "Failed to get metadata" },
+  { code: 13, message: "metadata store: leader unknown" },
+  { code: 5, message: "Schema not found for ID: 1" },
   { delayMs: 60_000 },
 ])("messages wait for their writer schema through an outage: %j", async (sim, fault) => {
   const { app, cluster, danube, send, handled, letters } = await start(sim);
@@ -43,6 +45,22 @@ scenario("a message whose schema does not exist is dead-lettered", async (sim) =
   await send("a");
   await sim.sleep(10_000);
   expect(letters).toMatchObject([{ code: "SCHEMA_REJECTED" }]);
+});
+
+scenario("a message waits for a version that has not reached the seed yet", async (sim) => {
+  const { cluster, send, handled, letters } = await start(sim);
+  cluster.fault({ rpc: "GetSchema", code: 5, message: "schema id 1 not found" });
+  await send("a");
+  await sim.sleep(1_100);
+  expect([handled, letters]).toEqual([["a"], []]);
+});
+
+scenario("only the first message of a missing version waits for it", async (sim) => {
+  const { cluster, send, letters } = await start(sim);
+  cluster.fault({ ...forever, code: 5 });
+  await Promise.all(["a", "b", "c"].map((order) => send(order)));
+  await sim.sleep(1_500);
+  expect(letters).toHaveLength(3);
 });
 
 scenario("close() ends the wait, and dead-letters nothing", async (sim) => {

@@ -25,6 +25,7 @@ scenario.each([
   const { schemaId } = await danube.schemas.latest(subject);
   expect(schemaId).not.toBe(before.schemaId);
   expect(empty.messages(topic).map((message) => message.schemaId)).toEqual([schemaId, schemaId, schemaId]);
+  expect(await danube.schemas.topicConfig(topic)).toMatchObject({ subject });
 });
 
 /** Starts a producer of the latest version, and then adds a version and moves the topic. */
@@ -44,7 +45,7 @@ scenario.each([{ delayMs: 1 }, { code: 7 }, { code: 14 }, { delayMs: 60_000 }])(
   "a move keeps the version, and its check takes a second at most: %j",
   async (sim, fault) => {
     const { app, cluster, send } = await moveAfterEvolution(sim);
-    cluster.fault({ rpc: "ListVersions", times: 100, ...fault });
+    cluster.fault({ rpc: "GetSchema", times: 100, ...fault });
     const startedAt = sim.now();
     await send("a");
     expect(sim.now() - startedAt).toBeLessThan(1_200);
@@ -53,9 +54,20 @@ scenario.each([{ delayMs: 1 }, { code: 7 }, { code: 14 }, { delayMs: 60_000 }])(
   },
 );
 
-scenario("a producer that registers again replaces a deleted version", async (sim) => {
-  const { cluster, danube, send } = await moveAfterEvolution(sim);
-  await danube.schemas.delete(subject, 1);
+scenario("a producer keeps its version after a reset of the registry only if it still exists", async (sim) => {
+  const { app, cluster, danube } = await setUp(sim);
+  await danube.schemas.register("users-value", { type: "string" });
+  const { send } = await danube.createProducer({ topic, schema: app.modules.text(subject) });
+  const empty = await replaceWithEmpty(sim, cluster);
+  await app.connect().createProducer({ topic });
   await send("a");
-  expect(cluster.messages(topic)).toMatchObject([{ schemaVersion: 2 }]);
+  expect(empty.messages(topic)).toMatchObject([{ schemaId: (await danube.schemas.latest(subject)).schemaId }]);
+});
+
+scenario("a move neither replaces a deleted version nor restores its subject", async (sim) => {
+  const { cluster, danube, send } = await moveAfterEvolution(sim);
+  await danube.schemas.deleteSubject(subject);
+  await send("a");
+  expect(cluster.messages(topic)).toMatchObject([{ schemaVersion: 1 }]);
+  expect(await danube.schemas.versions(subject)).toEqual([]);
 });

@@ -69,16 +69,21 @@ scenario.each([{ code: 5 }, { code: 7 }, { code: 14 }, { delayMs: 60_000 }])(
   },
 );
 
-scenario("a consumer reads a version that was deleted and deployed again", async (sim) => {
-  const { app, danube } = await setUp(sim, { generation: "0.15" });
-  await danube.createProducer({ topic, dispatch: "reliable" });
-  await publish(sim, "euros", 1);
-  await publish(sim, "cents", 2);
-  await danube.schemas.delete(subject, 2);
-  const read = await subscribe(app);
-  await publish(sim, "cents", 3);
-  expect(await read()).toEqual([3]);
-});
+scenario.each(["version", "subject"])(
+  "a consumer reads the messages of a deleted %s and its successor",
+  async (sim, kind) => {
+    const { app, danube } = await setUp(sim);
+    await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
+    await publish(sim, "euros", 1);
+    await publish(sim, "cents", 2);
+    await (kind === "version" ? danube.schemas.delete(subject, 2) : danube.schemas.deleteSubject(subject));
+    const read = await subscribe(app);
+    expect(await read()).toEqual([0, 2]);
+    await publish(sim, "pence", 3);
+    await publish(sim, "cents", 4);
+    expect(await read()).toEqual([0, 2, 0, 4]);
+  },
+);
 
 scenario.slow.each(["running", "new"])(
   "a %s producer notices that its version has another definition",

@@ -5,9 +5,10 @@ import type { TopicLayout } from "../../../src/cluster/topics/partition-layout.t
 import { createSchemas } from "../../../src/registry/create-schemas.ts";
 import { createRegistryClient } from "../../../src/registry/registry-client.ts";
 import type { Schemas } from "../../../src/registry/schemas.ts";
+import { text } from "../../../src/schema/primitives.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { rejection, trackPromise } from "../../support/outcomes.ts";
-import { type Handler, protocolOf, scriptedCluster } from "../../support/scripted-cluster.ts";
+import { type Handler, protocolOf, scriptedClient, scriptedCluster } from "../../support/scripted-cluster.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -16,7 +17,7 @@ const topic = "/default/t";
 const status = (code: Code, text: string) => new CallFailure("status", text, { status: code });
 
 function setUp(handlers: Record<string, Handler> = {}, layout: TopicLayout = { kind: "plain" }) {
-  const fake = scriptedCluster(handlers);
+  const fake = scriptedCluster({ getLatestSchema: latest, ...handlers });
   const cluster = { ...fake.cluster, queryLayout: async () => layout, backoff: () => 50 };
   const closing = new AbortController();
   const schemas = createSchemas({
@@ -32,6 +33,7 @@ function setUp(handlers: Record<string, Handler> = {}, layout: TopicLayout = { k
 describe("argument validation", () => {
   const invalidCases: [string, (schemas: Schemas) => Promise<unknown>][] = [
     ["subject", (schemas) => schemas.register("/a", { type: "string" })],
+    ["subject", (schemas) => schemas.deleteSubject(undefined as never)],
     ["type", (schemas) => schemas.register("s", { type: "text" as "string" })],
     ["definition", (schemas) => schemas.register("s", { type: "avro" })],
     ["definition", (schemas) => schemas.register("s", { type: "json_schema", definition: 5 as never })],
@@ -64,6 +66,28 @@ describe("argument validation", () => {
     expect(error).toBeInstanceOf(TypeError);
     expect((error as Error).message).toContain(`"${name}"`);
     expect(calls).toEqual([]);
+  });
+
+  const longest = `${"é".repeat(127)}x`;
+
+  test.each(["a/b", "_a", "a..b", "a b", "a\u00a0b", "a\u2028b", "a\u0000", "a\u007f", "a\u0085", `${longest}x`])(
+    "rejects the subject %j, as brokers do",
+    (subject) => expect(() => text(subject)).toThrow(/^"subject" must /),
+  );
+
+  test.each(["a_", ".a.b.", "-", "a\\b", "a\ufeffb", "a\u200bb", "日本", longest])(
+    "accepts the subject %j",
+    (subject) => expect(text(subject).subject).toBe(subject),
+  );
+
+  test("rejects the type protobuf, and recommends bytes", async () => {
+    const options = { type: "protobuf" as never, definition: "message A {}" };
+    const { danube, calls } = scriptedClient();
+    const schema = { subject: "s", encode: () => new Uint8Array(), ...options };
+    await expect(danube.schemas.register("s", options)).rejects.toThrow(/^"type" cannot be "protobuf".* use "bytes"/);
+    await expect(danube.createProducer({ topic, schema })).rejects.toThrow(/^"schema.type" cannot be "protobuf"/);
+    expect(calls).toEqual([]);
+    await danube.close();
   });
 });
 
@@ -98,14 +122,10 @@ describe("registry calls", () => {
   });
 
   test.each<[Code, string, string]>([
-    [Code.NotFound, "Schema not found for subject: s", "SCHEMA_NOT_FOUND"],
-    [Code.Internal, "Failed to check compatibility: Schema metadata not found for subject: s", "SCHEMA_NOT_FOUND"],
-    [Code.Internal, "Failed to register schema: Invalid Avro schema: no", "SCHEMA_REJECTED"],
-    [Code.Internal, "Failed to register schema: Unknown schema type: x", "SCHEMA_REJECTED"],
-    [Code.Internal, "Failed to register schema: Schema is not compatible with subject 's'", "SCHEMA_INCOMPATIBLE"],
+    [Code.InvalidArgument, "Invalid Avro schema: no", "SCHEMA_REJECTED"],
+    [Code.FailedPrecondition, "schema is not backward compatible with subject 's': no", "SCHEMA_INCOMPATIBLE"],
     [Code.Unimplemented, "", "UNSUPPORTED"],
-    [Code.PermissionDenied, "no binding grants ManageSchema on SchemaSubject(s)", "PERMISSION_DENIED"],
-    [Code.InvalidArgument, "Invalid compatibility mode: x", "UNSUPPORTED"],
+    [Code.PermissionDenied, 'no binding grants ManageSchema on SchemaSubject("s")', "PERMISSION_DENIED"],
   ])('maps status %s "%s" to %s without retrying', async (code, text, expected) => {
     const { schemas, count } = setUp({
       registerSchema: () => {
@@ -132,10 +152,11 @@ describe("seed brokers", () => {
   test("fails over to the next seed broker", async () => {
     const queriedUrls: string[] = [];
     const fake = scriptedCluster({
+      getLatestSchema: latest,
       registerSchema: (_, url) => {
         queriedUrls.push(url);
         if (url === "http://a:1") {
-          throw status(Code.Internal, "Failed to register schema: Unknown error occurred: leader unknown");
+          throw status(Code.Internal, "metadata store: Unknown error occurred: raft propose failed: leader unknown");
         }
         return { schemaId: 7n, version: 1, isNewVersion: false, fingerprint: "f" };
       },
@@ -158,181 +179,53 @@ describe("seed brokers", () => {
 });
 
 describe("topic schema calls", () => {
-  const config = () => ({
-    schemaSubject: "s",
-    validationPolicy: "enforce",
-    enablePayloadValidation: true,
-    schemaId: 0n,
+  const enforced = { schemaSubject: "s", validationPolicy: "enforce", enablePayloadValidation: true, schemaId: 7n };
+  const options = { policy: "enforce", payloadValidation: true } as const;
+  const changes: [string, (schemas: Schemas) => Promise<void>][] = [
+    ["configureTopicSchema", (schemas) => schemas.configureTopic(topic, { subject: "s", ...options })],
+    ["updateTopicValidationPolicy", (schemas) => schemas.validationPolicy(topic, options)],
+  ];
+
+  test.each(changes)("%s is sent once, and waits until the owner has the change", async (method, change) => {
+    let stored = { ...enforced, enablePayloadValidation: false };
+    const handlers = { [method]: () => ({}), getTopicSchemaConfig: () => stored };
+    const { schemas, placement, calls } = setUp(handlers, { kind: "partitioned", partitions: 3 });
+    placement.url = "http://b:1";
+    const result = trackPromise(change(schemas));
+    await vi.advanceTimersByTimeAsync(10);
+    expect(result.state).toBe("pending");
+    stored = enforced;
+    await vi.advanceTimersByTimeAsync(20);
+    expect(result.state).toBe("resolved");
+    expect(calls.slice(1).map(({ method, target, request }) => [method, target.url, request["topicName"]])).toEqual([
+      [method, "http://a:1", topic],
+      ["getTopicSchemaConfig", "http://b:1", topic],
+      ["getTopicSchemaConfig", "http://b:1", topic],
+    ]);
   });
 
-  test("retries on the new owner after the topic moves", async () => {
-    const notOwnerError = status(Code.NotFound, "Topic '/default/t' not found on this broker");
-    const { schemas, placement, calls } = setUp({
-      updateTopicValidationPolicy: (_, url) => {
-        if (url === "http://a:1") {
-          placement.url = "http://b:1";
-          throw notOwnerError;
-        }
-        return {};
-      },
-    });
-    const result = trackPromise(schemas.validationPolicy(topic, { policy: "enforce", payloadValidation: true }));
-    await vi.advanceTimersByTimeAsync(100);
-    expect(result.state).toBe("resolved");
-    expect(calls.map(({ target }) => target.url)).toEqual(["http://a:1", "http://b:1"]);
-    expect(calls[1]?.request).toEqual({
-      topicName: topic,
-      validationPolicy: "enforce",
-      enablePayloadValidation: true,
-    });
+  test.each<[string, Handler]>([
+    ["is unreachable", () => Promise.reject(new CallFailure("unreachable", "cannot connect"))],
+    ["does not respond", () => new Promise(() => {})],
+    ["has another client's settings", () => ({ ...enforced, validationPolicy: "warn" })],
+  ])("a stored change succeeds if the owner %s", async (_, getTopicSchemaConfig) => {
+    const { schemas } = setUp({ updateTopicValidationPolicy: () => ({}), getTopicSchemaConfig });
+    const result = trackPromise(schemas.validationPolicy(topic, options));
+    await vi.advanceTimersByTimeAsync(1_010);
+    expect([result.state, vi.getTimerCount()]).toEqual(["resolved", 0]);
   });
 
   test("reads the validation options at the call", async () => {
-    const { schemas, calls } = setUp({ updateTopicValidationPolicy: () => ({}) });
-    const options = { policy: "enforce" as const, payloadValidation: true };
-    const updating = schemas.validationPolicy(topic, options);
-    options.payloadValidation = false;
+    const { schemas, calls } = setUp({ updateTopicValidationPolicy: () => ({}), getTopicSchemaConfig: () => enforced });
+    const mutable = { policy: "enforce" as const, payloadValidation: true };
+    const updating = schemas.validationPolicy(topic, mutable);
+    mutable.payloadValidation = false;
     await updating;
-    expect(calls[0]?.request).toMatchObject({ enablePayloadValidation: true });
+    expect(calls[1]?.request).toMatchObject({ enablePayloadValidation: true });
   });
 
-  test("configures every partition", async () => {
-    const layout = { kind: "partitioned", partitions: 3 } as const;
-    const { schemas, calls } = setUp({ configureTopicSchema: () => ({}), getLatestSchema: latest }, layout);
-    await schemas.configureTopic(topic, { subject: "s", policy: "warn" });
-    const configured = calls.filter(({ method }) => method === "configureTopicSchema");
-    expect(configured.map(({ request }) => request["topicName"])).toEqual([0, 1, 2].map((i) => `${topic}-part-${i}`));
-  });
-
-  test("rejects an unknown subject before configuring the topic", async () => {
-    const missing = () => {
-      throw status(Code.NotFound, "Schema not found for subject: s");
-    };
-    const { schemas, count } = setUp({ getLatestSchema: missing });
-    const configuring = schemas.configureTopic(topic, { subject: "s", policy: "warn" });
-    expect(await rejection(configuring)).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
-    expect(count("configureTopicSchema")).toBe(0);
-  });
-
-  test("stops retrying all partitions after the first permanent failure", async () => {
-    const layout = { kind: "partitioned", partitions: 3 } as const;
-    const { schemas, count } = setUp(
-      {
-        updateTopicValidationPolicy: ({ topicName }) => {
-          throw topicName.endsWith("-1")
-            ? status(Code.PermissionDenied, "no binding grants ManageSchema on Topic")
-            : status(Code.Unavailable, "not now");
-        },
-      },
-      layout,
-    );
-    const rejected = schemas.validationPolicy(topic, { policy: "warn" });
-    expect(await rejection(rejected)).toMatchObject({ code: "PERMISSION_DENIED" });
-    const before = count("updateTopicValidationPolicy");
-    await vi.advanceTimersByTimeAsync(5_000);
-    expect(count("updateTopicValidationPolicy")).toBe(before);
-  });
-
-  test("rejects an unknown topic with TOPIC_NOT_FOUND", async () => {
-    const { schemas, calls } = setUp({}, { kind: "none" });
-    expect(await rejection(schemas.topicConfig(topic))).toMatchObject({ code: "TOPIC_NOT_FOUND" });
-    expect(calls).toEqual([]);
-  });
-
-  test("looks up the schema ID when the topic configuration omits the ID", async () => {
-    const { schemas } = setUp({ getTopicSchemaConfig: config, getLatestSchema: latest });
-    expect(await schemas.topicConfig(topic)).toEqual({
-      subject: "s",
-      schemaId: 7n,
-      policy: "enforce",
-      payloadValidation: true,
-    });
-    const withoutSchema = setUp({
-      getTopicSchemaConfig: () => ({ ...config(), schemaSubject: "", validationPolicy: "warn" }),
-    });
-    expect(await withoutSchema.schemas.topicConfig(topic)).toMatchObject({ subject: undefined, schemaId: undefined });
-  });
-});
-
-describe("read-after-write consistency", () => {
-  test("register() waits until the new schema ID is visible on the broker", async () => {
-    let seen = false;
-    const { schemas, count } = setUp({
-      registerSchema: () => ({ schemaId: 7n, version: 1, isNewVersion: true, fingerprint: "f" }),
-      getSchema: () => {
-        if (!seen) {
-          throw status(Code.NotFound, "Schema not found for ID: 7");
-        }
-        return latest();
-      },
-    });
-    const result = trackPromise(schemas.register("s", { type: "string" }));
-    await vi.advanceTimersByTimeAsync(100);
-    expect(result.state).toBe("pending");
-    seen = true;
-    await vi.advanceTimersByTimeAsync(20);
-    expect(result).toMatchObject({ state: "resolved", value: { schemaId: 7n, version: 1 } });
-    expect(count("getSchema")).toBeGreaterThan(3);
-  });
-
-  test("register() resolves even if GetSchema is denied", async () => {
-    const { schemas } = setUp({
-      registerSchema: () => ({ schemaId: 7n, version: 1, isNewVersion: true, fingerprint: "f" }),
-      getSchema: () => {
-        throw status(Code.PermissionDenied, "no binding grants ManageSchema on Cluster");
-      },
-      listVersions: () => ({ versions: [{ version: 1 }] }),
-    });
-    expect(await schemas.register("s", { type: "string" })).toMatchObject({ version: 1 });
-  });
-
-  test("register() does not poll for a version that already existed", async () => {
-    const { schemas, count } = setUp({
-      registerSchema: () => ({ schemaId: 7n, version: 1, isNewVersion: false, fingerprint: "f" }),
-    });
-    await schemas.register("s", { type: "string" });
-    expect(count("getSchema")).toBe(0);
-  });
-
-  test("setCompatibility() waits until the new compatibility mode is visible", async () => {
-    let mode = "backward";
-    const { schemas } = setUp({
-      setCompatibilityMode: () => ({}),
-      getLatestSchema: () => ({ ...latest(), compatibilityMode: mode }),
-    });
-    const first = trackPromise(schemas.setCompatibility("s", "none"));
-    await vi.advanceTimersByTimeAsync(100);
-    expect(first.state).toBe("pending");
-    mode = "none";
-    await vi.advanceTimersByTimeAsync(20);
-    expect(first.state).toBe("resolved");
-    // The call timeout is 1 s here, which is shorter than the 2 s visibility wait.
-    const pending = trackPromise(schemas.setCompatibility("s", "full"));
-    await vi.advanceTimersByTimeAsync(990);
-    expect(pending.state).toBe("pending");
-    // The write succeeded, even though it never became visible.
-    await vi.advanceTimersByTimeAsync(11);
-    expect(pending.state).toBe("resolved");
-  });
-
-  test("delete() waits until the deleted version is no longer listed", async () => {
-    let versions = [{ version: 1 }, { version: 2 }];
-    const { schemas, handlers, count } = setUp({
-      deleteSchemaVersion: () => ({}),
-      getLatestSchema: latest,
-      listVersions: () => ({ versions }),
-    });
-    const result = trackPromise(schemas.delete("s", 1));
-    await vi.advanceTimersByTimeAsync(100);
-    expect(result.state).toBe("pending");
-    versions = [{ version: 2 }];
-    await vi.advanceTimersByTimeAsync(20);
-    expect(result.state).toBe("resolved");
-    handlers["listVersions"] = () => {
-      throw status(Code.NotFound, "Subject not found: s");
-    };
-    const listed = count("listVersions");
-    await schemas.delete("s", 9);
-    expect(count("listVersions")).toBe(listed + 1);
+  test("reports no schema ID for a subject that was deleted permanently", async () => {
+    const { schemas } = setUp({ getTopicSchemaConfig: () => ({ ...enforced, schemaId: 0n }) });
+    expect(await schemas.topicConfig(topic)).toEqual({ subject: "s", schemaId: undefined, ...options });
   });
 });

@@ -1,35 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { isSameDefinition, unwrapDefinition } from "../../../src/schema/definitions.ts";
-
-const unwrap = (value: unknown) =>
-  unwrapDefinition(new TextEncoder().encode(typeof value === "string" ? value : JSON.stringify(value)));
-
-describe("unwrapDefinition", () => {
-  test.each([
-    ['"Bytes"', ""],
-    ['"String"', ""],
-    ['"Number"', ""],
-    ['{"JsonSchema":{"raw_schema":"{\\"type\\":\\"object\\"}","fingerprint":"sha256:1"}}', '{"type":"object"}'],
-    ['{"Avro":{"fingerprint":"sha256:1","raw_schema":"\\"string\\""}}', '"string"'],
-    [
-      '{"Protobuf":{"raw_proto":"message A {}","message_name":"DefaultMessage","fingerprint":"sha256:1"}}',
-      "message A {}",
-    ],
-  ])("unwraps %s", (input, expected) => expect(unwrap(input)).toBe(expected));
-
-  test.each([
-    "",
-    '{"type":"object"}',
-    '{"JsonSchema":{"type":"object"}}',
-    '{"Avro":{"raw_schema":5}}',
-    '{"Avro":{"raw_schema":"x"},"more":1}',
-    '{"Avro":null}',
-    "message A {}",
-    '"Text"',
-    "[]",
-    "null",
-  ])("returns %s unchanged", (input) => expect(unwrap(input)).toBe(input));
-});
+import { isSameDefinition } from "../../../src/schema/definitions.ts";
 
 describe("isSameDefinition", () => {
   test("falls back to string comparison for definitions that are nested too deeply", () => {
