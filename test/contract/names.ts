@@ -146,7 +146,7 @@ export const nameCases: Case[] = [
       const rejected = danube.createProducer({ topic: topic("conflict") });
       equal(await codeOf(rejected), "TOPIC_CONFLICT");
       const { message } = await rejection(rejected);
-      ok(message.includes("any topic whose name starts with this name"), `the hint in: ${message}`);
+      ok(message.includes("or another name"), `the hint in: ${message}`);
     },
   },
 ];

@@ -2,6 +2,7 @@ import { detailsOf } from "../../lib/error-details.ts";
 import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
 import { findCause } from "../../transport/error-causes.ts";
 import { Canceled, DeadlineExceeded, NotFound, Unavailable } from "../../wire/code.ts";
+import { drainingPattern } from "./legacy-rules.ts";
 
 /**
  * - `"lost-broker"`: the call got no response from its broker, which may have crashed, hung or restarted.
@@ -13,8 +14,8 @@ export type Disruption = "lost-broker" | "move";
 const noResponseKinds: readonly FailureKind[] = ["unreachable", "silent", "lost", "reset", "deadline"];
 /** The statuses with which a proxy or a server's timeout ends a call that the broker has not handled. */
 const noResponseStatuses: readonly (number | undefined)[] = [Canceled, DeadlineExceeded, Unavailable];
-/** Brokers use UNAVAILABLE only for a move or a missing namespace. Any other text comes from a proxy. */
-const movePattern = /metadata was created|served by another broker|draining or closed/i;
+/** Brokers use UNAVAILABLE only for a move, a deletion or a missing namespace. Any other text comes from a proxy. */
+const movePattern = /metadata was created|served by (another|this) broker|being deleted/i;
 const missingNamespacePattern = /find the namespace/i;
 
 /**
@@ -30,7 +31,7 @@ export function classifyDisruption(reason: unknown): Disruption | undefined {
   if (kind !== "status") {
     return noResponseKinds.includes(kind) ? "lost-broker" : kind === "refused" ? "move" : undefined;
   }
-  if (status === NotFound || movePattern.test(message)) {
+  if (status === NotFound || movePattern.test(message) || drainingPattern.test(message)) {
     return "move";
   }
   return noResponseStatuses.includes(status) && !missingNamespacePattern.test(message) ? "lost-broker" : undefined;

@@ -22,6 +22,7 @@ import {
 } from "../../wire/code.ts";
 import { isTokenFailure } from "../auth/token-failure.ts";
 import { nameHint } from "../names/topic-name.ts";
+import { drainingPattern, legacyRules } from "./legacy-rules.ts";
 
 /** Matches the refusal of a producer's dispatch mode. The second wording is that of Danube 0.17 or later. */
 export const dispatchMismatchPattern: RegExp = /dispatch strategy does not match|requested reliable dispatch, but/i;
@@ -29,8 +30,6 @@ export const dispatchMismatchPattern: RegExp = /dispatch strategy does not match
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
 export const decodeErrorPattern: RegExp =
   /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
-
-const drainingPattern = /draining or closed/i;
 
 /** Whether a broker has rejected a message because it is unloading the topic. */
 export function isDraining({ cause }: DanubeError): boolean {
@@ -90,8 +89,7 @@ const createCalls: readonly CallName[] = ["CreateProducer"];
 const sendCalls: readonly CallName[] = ["SendMessage"];
 
 // biome-ignore format: one rule per line
-const commonRules: readonly ErrorRule[] = [
-  // Transport failures.
+const transportRules: readonly ErrorRule[] = [
   { kind: "unreachable", code: "UNAVAILABLE", action: "locate", outcome: "not-sent" },
   { kind: "silent", code: "UNAVAILABLE", action: "locate" },
   { kind: "refused", code: "UNAVAILABLE", action: "retry", outcome: "not-sent" },
@@ -118,59 +116,65 @@ const commonRules: readonly ErrorRule[] = [
   { isIntercepted: true, status: PermissionDenied, code: "PERMISSION_DENIED", outcome: "not-sent" },
   { isIntercepted: true, status: Unimplemented, code: "UNSUPPORTED", outcome: "not-sent" },
   { isIntercepted: true, code: "PROTOCOL", outcome: "not-sent" },
+];
 
+// biome-ignore format: one rule per line
+const brokerRules: readonly ErrorRule[] = [
   // Any call: permissions and protocol mismatches.
   { status: Unauthenticated, code: "UNAUTHENTICATED" },
   { status: FailedPrecondition, text: /JWT support is not enabled/i, code: "UNAUTHENTICATED" },
+  { status: FailedPrecondition, text: /edge nodes ingest MQTT only/i, code: "UNSUPPORTED" },
   { status: PermissionDenied, text: /no binding grants/i, code: "PERMISSION_DENIED" },
   // HTTP 403 comes from a proxy in front of the broker.
   { status: PermissionDenied, httpStatus: 403, code: "PERMISSION_DENIED" },
   { status: OutOfRange, text: /message length too large/i, code: "MESSAGE_TOO_LARGE" },
-  { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
-  { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'Danube 0.11 or later requires a JWT as "token"', options: ["token"] },
-  // Every broker version serves these calls on its client port.
+  // Every broker serves these calls on its client port.
   { calls: ["TopicLookup", "TopicPartitions", "HealthCheck"], status: Unimplemented, code: "UNSUPPORTED", hint: "this address may be an admin port; use the broker's client port (6650 by default)" },
   { status: Internal, text: decodeErrorPattern, code: "PROTOCOL" },
   { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
 
   // NOT_FOUND from TopicLookup is treated as a result rather than a failure; see cluster/routing/lookup.ts.
 
-  // CreateProducer.
+  // CreateProducer. UNAVAILABLE otherwise means that the topic is new, served elsewhere, or being deleted.
   { calls: createCalls, status: Unavailable, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { calls: createCalls, status: NotFound, text: /find the topic/i, code: "TOPIC_NOT_FOUND" },
+  // For a new topic, both schema errors are wrapped in INTERNAL "unable to post the topic". The client has already
+  // resolved the subject, but it may not have reached every broker yet.
+  { calls: createCalls, text: /(uses|already bound to) schema subject/i, code: "SCHEMA_MISMATCH", hint: "a topic has one subject, so make its schema a union of the event types, or use another topic" },
+  { calls: createCalls, status: Internal, text: /schema subject \S+ is not registered/i, code: "SCHEMA_NOT_FOUND", action: "retry-limited" },
   // The topic was assigned to another broker or unloaded mid-call, or a leader election is blocking metadata writes.
   { calls: createCalls, text: /metadata was created|served by another broker|unable to (find the topic|post)|failed to load topic/i, code: "UNAVAILABLE", action: "locate" },
-  { calls: createCalls, status: AlreadyExists, text: /base name/i, code: "TOPIC_CONFLICT", hint: "any topic whose name starts with this name causes the conflict, so use another name" },
   { calls: createCalls, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT", hint: layoutHint },
   // Another client created the topic concurrently.
   { calls: createCalls, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
   { calls: createCalls, status: FailedPrecondition, text: dispatchMismatchPattern, code: "DISPATCH_MISMATCH" },
-  { calls: createCalls, status: FailedPrecondition, text: /uses schema subject/i, code: "SCHEMA_MISMATCH", hint: "a topic has one subject, so make its schema a union of the event types, or use another topic" },
-  // The client has already resolved the subject, but the subject may not have reached every broker yet.
-  { calls: createCalls, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "retry-limited" },
   // A producer limit is reported as RESOURCE_EXHAUSTED, or as PERMISSION_DENIED if the broker detects it late.
   { calls: createCalls, text: /producer limit/i, code: "PRODUCER_LIMIT" },
   { calls: createCalls, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },
   { calls: createCalls, status: PermissionDenied, text: /not able to create the producer/i, code: "UNAVAILABLE", action: "retry-limited" },
 
-  // SendMessage. Brokers report all but three kinds of failure as PERMISSION_DENIED "Unable to publish the message: …".
+  // SendMessage. A schema error may quote the payload, so its rules come first. A new version may not have reached the
+  // topic's owner yet.
+  { calls: sendCalls, status: InvalidArgument, text: /schema validation failed: schema_id \S+ version \S+ is not registered/i, code: "SCHEMA_REJECTED", action: "retry-limited" },
+  { calls: sendCalls, status: InvalidArgument, text: /schema validation failed/i, code: "SCHEMA_REJECTED" },
+  // The topic has moved or was deleted, or the broker has restarted. The broker checks this before it stores anything.
+  { calls: sendCalls, status: Unavailable, text: /is not served by this broker/i, code: "UNAVAILABLE", action: "locate" },
   { calls: sendCalls, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
+  { calls: sendCalls, status: PermissionDenied, text: /not authorized for topic/i, code: "UNAVAILABLE", action: "locate" },
   // An oversized message is reported as INVALID_ARGUMENT, or as PERMISSION_DENIED by the broker's second check.
   { calls: sendCalls, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },
-  { calls: sendCalls, status: PermissionDenied, text: drainingPattern, code: "UNAVAILABLE", action: "locate" },
-  { calls: sendCalls, status: PermissionDenied, text: /not (attached to|authorized for) topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
-  // The schema ID propagates through a cluster later than the subject.
-  { calls: sendCalls, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "retry-limited" },
-  { calls: sendCalls, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
   { calls: sendCalls, status: PermissionDenied, text: /WAL is not configured/i, code: "UNAVAILABLE", action: "retry-limited" },
-  // The message may already have been written to the log. After a disk error, the broker may write it later.
-  { calls: sendCalls, status: PermissionDenied, text: /wal writer|wal write failed|write buffer/i, code: "UNAVAILABLE", action: "retry-limited", outcome: "unknown" },
-  { calls: sendCalls, status: PermissionDenied, code: "PERMISSION_DENIED", action: "health-check" },
-  { calls: sendCalls, status: NotFound, code: "UNAVAILABLE", action: "health-check" },
+  // Every storage error is reported as PERMISSION_DENIED. The write buffer fails after the message is in the log, and
+  // after a disk error, the broker may write the message later.
+  { calls: sendCalls, status: PermissionDenied, text: /publish the message: (other|unsupported|[\w/ ]+ error):|wal writer|write buffer/i, code: "UNAVAILABLE", action: "retry-limited", outcome: "unknown" },
 ];
+
+const commonRules: readonly ErrorRule[] = [...transportRules, ...legacyRules, ...brokerRules];
 
 // biome-ignore format: one rule per line
 const fallbackRules: readonly ErrorRule[] = [
+  { calls: sendCalls, status: PermissionDenied, code: "PERMISSION_DENIED", action: "health-check" },
+  { calls: sendCalls, status: NotFound, code: "UNAVAILABLE", action: "health-check" },
   // The remaining status codes, with their standard gRPC meaning.
   { status: Unimplemented, code: "UNSUPPORTED", hint: "the broker does not support this call" },
   { status: Unavailable, code: "UNAVAILABLE", action: "locate", outcome: "unknown" },

@@ -1,5 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
+import { classifyDisruption } from "../../../src/cluster/errors/disruption.ts";
 import type { Action, Classification } from "../../../src/cluster/errors/error-table.ts";
 import { type ConsumerCall, classifyConsumerError } from "../../../src/consumer/errors.ts";
 import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../../src/errors.ts";
@@ -31,7 +32,7 @@ describe("known broker errors and variants of their messages", () => {
     time: ["locate", "retry", "retry-timed"],
   } as const;
   // The other rows are not failures, or are not reported to the caller: see cluster/routing/lookup.ts.
-  const classifiedRows = errorRows.filter(({ id, status, error }) => status !== 0 && error && id !== "lookup-no-owner");
+  const classifiedRows = errorRows.filter(({ status, error }) => status !== 0 && error);
 
   /** A crashed broker handler resets the stream without a status. */
   const failure = (code: Code, text: string) =>
@@ -199,6 +200,42 @@ describe("keywords in topic and subscription names", () => {
       action: "locate",
       error: { code: "UNAVAILABLE" },
     });
+  });
+});
+
+describe("schema errors that quote the payload", () => {
+  test.each([...new Set(errorRows.map(({ message }) => filled(message)))].filter((text) => !/schema_id/.test(text)))(
+    'reports SCHEMA_REJECTED for the payload "%s"',
+    (payload) => {
+      const text = `schema validation failed: "${payload}" is not of type "integer"`;
+      expect(classify("SendMessage", status(Code.InvalidArgument, text))).toMatchObject({
+        action: "fail",
+        error: { code: "SCHEMA_REJECTED", outcome: "rejected" },
+      });
+    },
+  );
+
+  test("retries a schema version that may not have reached the topic's owner", () => {
+    const text = "schema validation failed: schema_id 3 version 2 is not registered";
+    expect(classify("SendMessage", status(Code.InvalidArgument, text))).toMatchObject({
+      action: "retry-limited",
+      error: { code: "SCHEMA_REJECTED", outcome: "rejected" },
+    });
+  });
+});
+
+describe("disruptions", () => {
+  const unavailableRows = errorRows.filter(
+    ({ status, rpcs }) => status === Code.Unavailable && !rpcs.includes("ReceiveMessages"),
+  );
+
+  test.each(unavailableRows)("does not mistake the broker's response $id for a lost broker", ({ id, message }) => {
+    const expected = id === "create-namespace" ? undefined : "move";
+    expect(classifyDisruption(status(Code.Unavailable, filled(message)))).toBe(expected);
+  });
+
+  test("counts a proxy's UNAVAILABLE as a lost broker", () => {
+    expect(classifyDisruption(status(Code.Unavailable, "no healthy upstream"))).toBe("lost-broker");
   });
 });
 
