@@ -1,9 +1,11 @@
 import { Code } from "@connectrpc/connect";
+import { connectAdmin } from "@danube-messaging/client/admin";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { embeddedArrivals } from "./arrivals.ts";
 import { prepareCall } from "./calls.ts";
 import { type Fixture, runRow } from "./fixture.ts";
-import type { ErrorRow, Rpc, Setup } from "./row.ts";
+import { recordKey } from "./records.ts";
+import { type ErrorRow, type Rpc, type Setup, setupsOf } from "./row.ts";
 import type { Outcome } from "./verify.ts";
 
 /** The setups that the embedded broker can emulate. The others depend on a real broker's files and processes. */
@@ -11,10 +13,8 @@ const options: Partial<Record<Setup, BrokerOptions>> = {
   standalone: {},
   cluster: { brokers: 3, loadMs: 20 },
   secure: { tokens: ["everything"] },
-  "no-auto-create": { mode: "cluster", autoCreateTopics: false },
+  "no-auto-create": { autoCreateTopics: false },
   policies: {
-    mode: "cluster",
-    loadMs: 20,
     maxProducersPerTopic: 1,
     maxSubscriptionsPerTopic: 3,
     maxConsumersPerTopic: 3,
@@ -23,44 +23,29 @@ const options: Partial<Record<Setup, BrokerOptions>> = {
   },
 };
 
-export interface EmbeddedOutcome extends Outcome {
-  how: "by itself" | "on demand";
-}
-
-const defaultSetups: readonly Setup[] = ["standalone", "cluster"];
-
 /** One way to make the embedded broker return a row's response, on a broker of its own. */
 export interface EmbeddedCase {
   name: string;
-  run(): Promise<EmbeddedOutcome>;
+  run(): Promise<Outcome>;
+  /** The record that the response must equal. An injected response has none. */
+  record?: { setup: Setup; key: string };
 }
 
 /** Returns the cases of a row, for every RPC and setup. */
 export function embeddedCases(row: ErrorRow): EmbeddedCase[] {
-  const { provoke, setups = defaultSetups } = row;
+  const { provoke } = row;
   return row.rpcs.flatMap((rpc) => {
     if (!provoke || row.onDemand !== undefined) {
       return injectedCases(row, rpc);
     }
-    return setups
+    return setupsOf(row)
       .filter((setup) => options[setup])
       .map((setup) => ({
         name: `${rpc}, ${setup}`,
-        run: async () => ({
-          how: "by itself",
-          ...(await withBroker(setup, (fixture) => runRow(row, rpc, fixture, provoke))),
-        }),
+        run: () => withBroker(setup, (fixture) => runRow(row, rpc, fixture, provoke)),
+        record: { setup, key: recordKey(row, rpc) },
       }));
   });
-}
-
-/** Runs all cases of a row, and returns the outcomes. */
-export async function runEmbedded(row: ErrorRow): Promise<EmbeddedOutcome[]> {
-  const outcomes: EmbeddedOutcome[] = [];
-  for (const { run } of embeddedCases(row)) {
-    outcomes.push(await run());
-  }
-  return outcomes;
 }
 
 /** Injects the response permanently and, if the client should retry, also once and twice. */
@@ -75,10 +60,7 @@ function injectedCases(row: ErrorRow, rpc: Rpc): EmbeddedCase[] {
     run: () =>
       withBroker("standalone", async (fixture, broker) => {
         const inject = () => void broker.fault({ rpc, code, message, times });
-        return {
-          how: "on demand",
-          ...(await runRow(row, rpc, { ...fixture, passes: times !== unlimitedTimes }, prepareCall, inject)),
-        };
+        return runRow(row, rpc, { ...fixture, passes: times !== unlimitedTimes }, prepareCall, inject);
       }),
   }));
 }
@@ -87,7 +69,7 @@ const unlimitedTimes = 1_000_000;
 
 async function withBroker<T>(setup: Setup, fn: (fixture: Fixture, broker: EmbeddedBroker) => Promise<T>): Promise<T> {
   await using broker = await startBroker(options[setup] ?? {});
-  const tokens = { all: "everything", nothing: "nothing" };
+  const tokens = { all: "everything", nothing: "nothing", revoked: "revoked" };
   const fixture: Fixture = {
     urls: broker.urls,
     broker: "embedded",
@@ -97,8 +79,10 @@ async function withBroker<T>(setup: Setup, fn: (fixture: Fixture, broker: Embedd
     persistent: { topic: "", subject: "" },
     admin: {
       unload: (topic) => broker.unloadTopic(topic),
-      remove: (topic) =>
-        Promise.reject(new Error(`cannot delete ${topic}: this setup does not support deleting topics`)),
+      async remove(topic) {
+        await using admin = connectAdmin(broker.adminUrl);
+        await admin.topics.delete(topic);
+      },
     },
     read: async (topic) => embeddedArrivals(broker, topic),
   };

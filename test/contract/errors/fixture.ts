@@ -95,12 +95,7 @@ function randomId(): string {
   return `e${Array.from(crypto.getRandomValues(new Uint8Array(5)), (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
 }
 
-/** Replaces run-specific names, IDs and URLs with `…`. */
+/** Replaces run-specific names and URLs with `…`. */
 function anonymous(message: string, id: string): string {
-  return message
-    .replaceAll(new RegExp(`(/default/)?${id}-[\\w-]*`, "g"), "…")
-    .replace(/\b\d{10,}\b/g, "…")
-    .replace(/https?:\/\/[\w.-]+:\d+/g, "…")
-    .replace(/\s+/g, " ")
-    .trim();
+  return message.replaceAll(new RegExp(`(/default/)?${id}-[\\w-]*`, "g"), "…").replace(/https?:\/\/[\w.-]+:\d+/g, "…");
 }

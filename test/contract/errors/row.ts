@@ -27,21 +27,24 @@ const consumerRpcs = ["Subscribe", "ReceiveMessages", "Ack"] as const;
 export type Rpc = (typeof producerRpcs)[number] | (typeof registryRpcs)[number] | (typeof consumerRpcs)[number];
 export const allRpcs: readonly Rpc[] = [...producerRpcs, ...registryRpcs, ...consumerRpcs];
 
-/** Broker configurations. See scripts/error-rows.ts for the environment variables that each one requires. */
-export const setups = {
-  standalone: "--mode standalone",
-  cluster: "three brokers with the sample configuration",
-  secure: "the secure sample configuration",
-  "no-jwt": "the secure sample configuration without its jwt section",
-  "no-auto-create": "auto_create_topics: false",
-  policies:
-    "max_producers_per_topic: 1, max_subscriptions_per_topic: 3, max_consumers_per_topic: 3, max_consumers_per_subscription: 2, max_message_size: 1000",
-  "no-quorum":
-    "a three-broker cluster with the leader and one follower killed, a reliable topic (DANUBE_TEST_TOPIC) on the remaining broker, and a subject (DANUBE_TEST_SUBJECT)",
-  "no-wal": "--mode standalone, with a file in place of the log directory",
-} as const;
+/** The broker configurations, which scripts/real/setups.ts defines. */
+export const setups = [
+  "standalone",
+  "cluster",
+  "secure",
+  "no-jwt",
+  "no-auto-create",
+  "policies",
+  "no-quorum",
+  "no-wal",
+] as const;
 
-export type Setup = keyof typeof setups;
+export type Setup = (typeof setups)[number];
+
+/** Returns the setups that a row's `provoke` works in. */
+export function setupsOf(row: ErrorRow): readonly Setup[] {
+  return row.setups ?? ["standalone", "cluster"];
+}
 
 /**
  * How the client reacts to a response: fail immediately, retry the same call a few times, or repeat the lookup and
@@ -105,8 +108,8 @@ export interface RowContext {
   subject(label?: string): string;
   /** Reads `topic` from now on. The topic must exist. */
   read(topic: string): Promise<Arrivals>;
-  /** A token with all permissions, and one with none. */
-  readonly tokens: { all: string; nothing: string };
+  /** A token with all permissions, one with none, and one that has been revoked. */
+  readonly tokens: { all: string; nothing: string; revoked: string };
   /** A topic and a subject that were created before the setup's failure began. */
   readonly persistent: { topic: string; subject: string };
   /** Operator actions. */
@@ -116,8 +119,8 @@ export interface RowContext {
 }
 
 export interface Admin {
-  /** `danube-admin topics unload`. */
+  /** `danube topic unload`. */
   unload(topic: string): Promise<void>;
-  /** `danube-admin topics delete`. */
+  /** `danube topic delete`. */
   remove(topic: string): Promise<void>;
 }

@@ -12,7 +12,7 @@ import { sendSchemaRows } from "./rows/send-schema.ts";
 import { subscribeRows } from "./rows/subscribe.ts";
 import { topicSchemaRows } from "./rows/topic-schemas.ts";
 
-/** How Danube 0.15.1 and earlier reject producer, consumer and registry calls, and how the client must react. */
+/** How Danube 0.23 rejects producer, consumer and registry calls, and how the client must react. */
 export const errorRows: readonly ErrorRow[] = [
   ...anyRows,
   ...lookupRows,

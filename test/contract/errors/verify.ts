@@ -1,3 +1,4 @@
+import { Code } from "@connectrpc/connect";
 import { DanubeError } from "@danube-messaging/client";
 import type { Attempt, ErrorRow, Rpc } from "./row.ts";
 import { startStopwatch } from "./stopwatch.ts";
@@ -5,10 +6,8 @@ import { statusName, type Wire } from "./wire.ts";
 
 /** The result of running a row for one RPC. */
 export interface Outcome {
-  /** The broker's status message, with names replaced by `…`. */
-  words: string;
-  /** What the caller observed. */
-  result: string;
+  /** The response that the row describes, with names and numbers replaced by `…`. */
+  response: string | undefined;
   /** How the result differs from the row. Omitted if it matches. */
   differs?: string;
 }
@@ -23,7 +22,14 @@ const maxCallsDuringClose = 20;
 /** How far a call may exceed its timeout. */
 const slackMs = 2_000;
 
-function matches(template: string, message: string): boolean {
+/** Formats a response for the records. Numbers differ between runs, and the text of CANCELED between runtimes. */
+export function describeResponse({ status, message }: Pick<ErrorRow, "status" | "message">): string {
+  const text = status === Code.Canceled ? "" : message.replace(/\b\d+\b/g, "…").replace(/\s+/g, " ");
+  return `${statusName(status)} ${text}`.trim();
+}
+
+/** Whether `message` fits `template`, in which `…` stands for any text. */
+export function matches(template: string, message: string): boolean {
   const pattern = template
     .split("…")
     .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, "\\$&"))
@@ -65,8 +71,7 @@ export async function evaluateAttempt(
       : undefined,
   ].filter((problem) => problem !== undefined);
   return {
-    words: anonymous(seen[0]?.message ?? wire.calls(rpc).find(({ status }) => status !== 0)?.message ?? ""),
-    result: describe(error, arrived),
+    response: seen[0] && describeResponse({ status: seen[0].status, message: anonymous(seen[0].message) }),
     ...(problems.length > 0 && { differs: problems.join("; ") }),
   };
 }
@@ -103,15 +108,12 @@ function findArrivalProblem({ error }: ErrorRow, rejection: unknown, arrived: nu
   return arrived >= minCopies && arrived <= maxCopies ? undefined : `the message arrived ${arrived} times`;
 }
 
-function describe(error: unknown, arrived?: number): string {
-  if (error === undefined) {
-    return arrived === undefined ? "succeeds" : `sent; arrived ${arrived === 1 ? "once" : `${arrived} times`}`;
-  }
+function describe(error: unknown): string {
   if (!(error instanceof DanubeError)) {
     return String(error);
   }
   const cause = error.code === "TIMEOUT" && error.cause instanceof DanubeError ? ` (${error.cause.code})` : "";
-  return `${error.code}${cause}${error.outcome === undefined ? "" : `, ${error.outcome}`}${error.retryable ? ", retryable" : ""}`;
+  return `${error.code}${cause}${error.outcome === undefined ? "" : `, ${error.outcome}`}${error.retryable ? ", retryable" : ""}: ${error.message}`;
 }
 
 function summary(wire: Wire, rpc: Rpc, anonymous: (message: string) => string): string {

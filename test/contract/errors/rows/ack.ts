@@ -3,6 +3,7 @@ import type { AckRequest } from "../../../../gen/danube/danube_api_pb.ts";
 import { acknowledging } from "../calls.ts";
 import type { ErrorRow, Provoke } from "../row.ts";
 import { changed, once } from "../wire.ts";
+import { notServed } from "./send.ts";
 
 // Ack. Failures are not reported to the caller; the message is redelivered.
 
@@ -15,13 +16,35 @@ const ackWithChanges = (change: (request: AckRequest, id: MessageIdPart) => void
 
 export const ackRows: ErrorRow[] = [
   {
-    id: "ack-topic",
+    id: "ack-moved",
     rpcs: ["Ack"],
-    when: "the broker no longer serves the topic; the message is redelivered",
-    status: Code.Internal,
-    message: "Error acknowledging message: Topic … not found in registry",
+    when: "another broker now serves the topic; the message is redelivered",
+    status: Code.Unavailable,
+    message: notServed,
     recovery: "none",
-    provoke: ackWithChanges((_, id) => (id.topicName += "-moved")),
+    setups: ["cluster"],
+    async provoke(context) {
+      // Acknowledge the message under the name of a topic that has another owner.
+      const other = context.other();
+      const ownerOf = (name: string) => other.status().owners.find(({ topic }) => topic === name)?.url;
+      await other.createProducer({ topic: context.topic(), dispatch: "reliable" });
+      for (let i = 0; ; i++) {
+        const topic = context.topic(`elsewhere-${i}`);
+        await other.createProducer({ topic });
+        if (ownerOf(topic) !== ownerOf(context.topic()) || i === 20) {
+          return ackWithChanges((_, id) => (id.topicName = topic))(context, "Ack");
+        }
+      }
+    },
+  },
+  {
+    id: "ack-deleted",
+    rpcs: ["Ack"],
+    when: "the topic has been deleted",
+    status: Code.NotFound,
+    message: "topic … does not exist",
+    recovery: "none",
+    provoke: ackWithChanges((_, id) => (id.topicName += "-deleted")),
   },
   {
     id: "ack-subscription",
@@ -54,9 +77,9 @@ export const ackRows: ErrorRow[] = [
   {
     id: "ack-no-id",
     rpcs: ["Ack"],
-    when: "a request without a message ID crashes the broker's handler (the client always sends an ID); the client retries",
-    status: Code.Canceled,
-    message: "…",
+    when: "the request has no message ID (the client always sends one); the client retries",
+    status: Code.InvalidArgument,
+    message: "missing msg_id",
     recovery: "few",
     provoke: (context) =>
       acknowledging(context, [once(changed<AckRequest>("Ack", (request) => (request.msgId = undefined)))], true),

@@ -1,6 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { prepareCall } from "../calls.ts";
-import { allRpcs, type ErrorRow, type Provoke, type RowContext, type Rpc } from "../row.ts";
+import { allRpcs, type ErrorRow, type Provoke, type RowContext, type Rpc, registryRpcs } from "../row.ts";
 import { changed, type Tamper } from "../wire.ts";
 
 // Responses to any call: authentication, authorization and protocol mismatches. The outcome applies to SendMessage.
@@ -30,12 +30,20 @@ function lengthDelimited(length: number): Uint8Array {
   return data;
 }
 
-/** The header that identifies calls between brokers. */
-export const brokerHeader = "x-danube-internal-broker";
-
 const rejected = "rejected" as const;
 /** The embedded broker supports tokens but not roles. */
 const noRoles = "roles are not supported";
+
+/** A send relies on the permission that CreateProducer has checked. */
+const authorizedRpcs = allRpcs.filter((rpc) => rpc !== "HealthCheck" && rpc !== "SendMessage");
+
+const noJwt = {
+  status: Code.FailedPrecondition,
+  message: "JWT support is not enabled",
+  error: { code: "UNAUTHENTICATED", outcome: rejected },
+  recovery: "none",
+  onDemand: "no JWT secret is required",
+} as const;
 
 export const anyRows: ErrorRow[] = [
   {
@@ -84,24 +92,49 @@ export const anyRows: ErrorRow[] = [
     onDemand: "every call is authenticated",
   },
   {
-    id: "no-jwt",
+    id: "revoked-token",
     rpcs: allRpcs,
-    when: "a token was sent, but the broker's configuration has no `jwt` section",
-    status: Code.FailedPrecondition,
-    message: "JWT support is not enabled",
+    when: "the token's subject has been revoked",
+    status: Code.Unauthenticated,
+    message: "Token subject has been revoked",
     error: { code: "UNAUTHENTICATED", outcome: rejected },
     recovery: "none",
+    setups: ["secure"],
+    provoke: header((headers, { tokens }) => headers.set("authorization", `Bearer ${tokens.revoked}`)),
+    onDemand: "tokens are compared as strings",
+  },
+  {
+    id: "no-jwt",
+    rpcs: ["HealthCheck"],
+    when: "a token was sent, but the broker has no JWT secret",
+    ...noJwt,
     setups: ["no-jwt"],
-    // The broker accepts any caller that sends the broker header, which lets the test create its fixtures.
-    provoke: header((headers) => headers.delete(brokerHeader)),
-    onDemand: "no `jwt` section is required",
+    provoke: prepareCall,
+  },
+  {
+    id: "no-jwt-later",
+    rpcs: allRpcs.filter((rpc) => rpc !== "HealthCheck"),
+    when: "the broker has restarted without its JWT secret",
+    ...noJwt,
+    embeddedOnlyReason: "such a broker also rejects the calls that prepare these",
+  },
+  {
+    id: "edge-node",
+    rpcs: allRpcs.filter((rpc) => rpc !== "HealthCheck" && !registryRpcs.some((other) => other === rpc)),
+    when: "the address is that of an edge node",
+    status: Code.FailedPrecondition,
+    message: "edge nodes ingest MQTT only: publish over MQTT, and produce or consume on the Danube cluster",
+    error: { code: "UNSUPPORTED", outcome: rejected },
+    recovery: "none",
+    embeddedOnlyReason: "no setup has an edge node",
+    onDemand: "edge nodes are not emulated",
   },
   {
     id: "not-allowed",
-    rpcs: allRpcs.filter((rpc) => rpc !== "HealthCheck"),
+    rpcs: authorizedRpcs,
     when: "the token's roles do not permit the call",
     status: Code.PermissionDenied,
-    message: "no binding grants … on … for service_account:…",
+    message: "no binding grants … service_account:…",
     error: { code: "PERMISSION_DENIED", outcome: rejected },
     recovery: "none",
     setups: ["secure"],
@@ -110,7 +143,7 @@ export const anyRows: ErrorRow[] = [
   },
   {
     id: "roles-unread",
-    rpcs: allRpcs.filter((rpc) => rpc !== "HealthCheck"),
+    rpcs: authorizedRpcs,
     when: "the broker cannot read the role definitions",
     status: Code.PermissionDenied,
     message: "authorization check failed: …",

@@ -1,29 +1,11 @@
 import { Code } from "@connectrpc/connect";
-import type { Attempt, ErrorRow, Provoke } from "../row.ts";
-import { creating } from "./create.ts";
+import type { ErrorRow } from "../row.ts";
+import { creating, notPosted } from "./create.ts";
 
 // CreateProducer races and internal broker failures.
 
-const racers = 8;
-
-/** Has eight clients create the same new topic concurrently, until a response starts with `message`. */
-function racing(message: string, toAttempt: (creates: Promise<unknown>[]) => Promise<Attempt>): Provoke {
-  return async (context) => {
-    const clients = Array.from({ length: racers }, (_, i) => {
-      const { urls } = context;
-      const turn = i % urls.length;
-      return context.connect([], { brokers: [...urls.slice(turn), ...urls.slice(0, turn)], createTimeoutMs: 20_000 });
-    });
-    for (let round = 1; ; round++) {
-      const topic = context.topic(`race-${round}`);
-      const creates = clients.map((danube, i) => danube.createProducer({ topic, name: `racer-${i}` }));
-      await Promise.allSettled(creates);
-      if (round === 2_000 || context.wire.calls("CreateProducer").some((call) => call.message.startsWith(message))) {
-        return { ...(await toAttempt(creates)), calls: round * racers };
-      }
-    }
-  };
-}
+/** A race between two steps of a call that do not wait. */
+export const oneThread = "the setups' brokers have one thread, so nothing runs between the two steps";
 
 export const createRaceRows: ErrorRow[] = [
   {
@@ -34,21 +16,30 @@ export const createRaceRows: ErrorRow[] = [
     message: "Topic '…' already exists",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
-    setups: ["cluster"],
-    provoke: racing("Topic ", async (creates) => ({ result: Promise.all(creates), passes: true })),
+    embeddedOnlyReason: oneThread,
     onDemand: "calls are handled sequentially",
   },
   {
-    id: "create-race-conflict",
+    id: "create-deleting",
+    rpcs: ["CreateProducer", "Subscribe"],
+    when: "the topic's owner is still deleting its data",
+    status: Code.Unavailable,
+    message: "topic … is being deleted, retry in a moment",
+    error: { code: "UNAVAILABLE" },
+    recovery: "time",
+    embeddedOnlyReason: "a deletion takes milliseconds",
+    onDemand: "the operation is atomic",
+  },
+  {
+    id: "create-deleting-late",
     rpcs: ["CreateProducer"],
-    when: "the broker mistakes a concurrently created topic for a partition; the client uses the topic",
-    status: Code.AlreadyExists,
-    message:
-      "Cannot create topic '…': partitioned topics with this base name already exist (found 1 partitions). Delete the partitioned topics first.",
-    recovery: "few",
-    setups: ["cluster"],
-    provoke: racing("Cannot create topic", async (creates) => ({ result: Promise.all(creates), passes: true })),
-    onDemand: "calls are handled sequentially",
+    when: "the deletion of the topic begins during the call",
+    status: Code.Unavailable,
+    message: "topic … is still being deleted, retry in a moment",
+    error: { code: "UNAVAILABLE" },
+    recovery: "time",
+    embeddedOnlyReason: "the two steps are microseconds apart",
+    onDemand: "the operation is atomic",
   },
   {
     id: "create-limit-race",
@@ -58,12 +49,7 @@ export const createRaceRows: ErrorRow[] = [
     message: "Not able to create the Producer: Producer limit reached for topic …. Current: …, Limit: …",
     error: { code: "PRODUCER_LIMIT" },
     recovery: "none",
-    setups: ["policies"],
-    provoke: racing("Not able to create the Producer", async (creates) => {
-      const results = await Promise.allSettled(creates);
-      const failed = results.flatMap((result) => (result.status === "rejected" ? [result.reason as Error] : []));
-      return { result: Promise.reject(failed.find(({ message }) => message.includes("Not able"))), passes: false };
-    }),
+    embeddedOnlyReason: oneThread,
     onDemand: "calls are handled sequentially",
   },
   {
@@ -106,7 +92,7 @@ export const createRaceRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "a new topic cannot be written to the metadata store because the cluster has no leader",
     status: Code.Internal,
-    message: "The broker unable to post the topic to metadata store, due to error: …",
+    message: `${notPosted}…`,
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["no-quorum"],

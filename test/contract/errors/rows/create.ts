@@ -19,6 +19,9 @@ export function creating(result: Promise<{ send(payload: string): Promise<unknow
   return { result: result.then(({ send }) => send("x")), passes: true };
 }
 
+/** The start of every error that occurs while a new topic's metadata is written. */
+export const notPosted = "The broker unable to post the topic to metadata store, due to error: ";
+
 export const createRows: ErrorRow[] = [
   {
     id: "create-name",
@@ -107,21 +110,6 @@ export const createRows: ErrorRow[] = [
     }),
   },
   {
-    id: "create-beside-longer",
-    rpcs: ["CreateProducer"],
-    when: "the name of a new non-partitioned topic is a prefix of an existing topic's name",
-    status: Code.AlreadyExists,
-    message:
-      "Cannot create topic '…': partitioned topics with this base name already exist (found … partitions). Delete the partitioned topics first.",
-    error: { code: "TOPIC_CONFLICT" },
-    recovery: "none",
-    async provoke(context) {
-      const topic = context.topic();
-      await context.other().createProducer({ topic: `${topic}-longer` });
-      return { result: context.connect().createProducer({ topic }), passes: false };
-    },
-  },
-  {
     id: "create-beside-partitions",
     rpcs: ["CreateProducer"],
     when: "a non-partitioned topic is requested, but the topic is partitioned; the client uses the existing partitions",
@@ -163,28 +151,16 @@ export const createRows: ErrorRow[] = [
   {
     id: "create-dispatch",
     rpcs: ["CreateProducer"],
-    when: "the `dispatch` option does not match the topic's dispatch mode",
+    when: "a reliable topic is requested, but the topic is non-reliable",
     status: Code.FailedPrecondition,
-    message: "Producer requested dispatch strategy does not match topic strategy",
+    message:
+      "Producer requested reliable dispatch, but topic '…' is non-reliable. Recreate the topic with a reliable intent (e.g. --intent event_stream) or drop the reliable flag.",
     error: { code: "DISPATCH_MISMATCH" },
     recovery: "none",
     async provoke(context) {
       const topic = context.topic();
-      await context.other().createProducer({ topic, dispatch: "reliable" });
-      return { result: context.connect().createProducer({ topic, dispatch: "non-reliable" }), passes: false };
-    },
-  },
-  {
-    id: "create-dispatch-adopted",
-    rpcs: ["CreateProducer"],
-    when: "the topic has a different dispatch mode and `dispatch` is not set; the client uses the topic's mode",
-    status: Code.FailedPrecondition,
-    message: "Producer requested dispatch strategy does not match topic strategy",
-    recovery: "none",
-    async provoke(context) {
-      const topic = context.topic();
-      await context.other().createProducer({ topic, dispatch: "reliable" });
-      return creating(context.connect().createProducer({ topic }));
+      await context.other().createProducer({ topic, dispatch: "non-reliable" });
+      return { result: context.connect().createProducer({ topic, dispatch: "reliable" }), passes: false };
     },
   },
   {
@@ -192,7 +168,7 @@ export const createRows: ErrorRow[] = [
     rpcs: ["CreateProducer"],
     when: "the topic uses a different schema subject",
     status: Code.FailedPrecondition,
-    message: "Topic '…' uses schema subject '…', cannot use '…'. Only admin can change topic schema.",
+    message: "topic '…' uses schema subject '…', not '…'",
     error: { code: "SCHEMA_MISMATCH" },
     recovery: "none",
     async provoke(context) {
@@ -203,25 +179,36 @@ export const createRows: ErrorRow[] = [
     },
   },
   {
+    id: "create-subject-of-partitions",
+    rpcs: ["CreateProducer"],
+    when: "the other partitions of a new partition use a different schema subject",
+    status: Code.Internal,
+    message: `${notPosted}topic '…' is already bound to schema subject '…'`,
+    error: { code: "SCHEMA_MISMATCH" },
+    recovery: "none",
+    async provoke(context) {
+      const topic = context.topic();
+      await context.other().createProducer({ topic, partitions: 1, schema: text(context.subject("first")) });
+      const tamper = changed<ProducerRequest>("CreateProducer", (request) => (request.topicName = `${topic}-part-1`));
+      const options = { topic: context.topic("new"), schema: text(context.subject("second")) };
+      return { result: context.connect([tamper]).createProducer(options), passes: false };
+    },
+  },
+  {
     id: "create-subject-missing",
     rpcs: ["CreateProducer"],
-    when: "the subject is not registered, or has not reached this broker yet",
-    status: Code.FailedPrecondition,
-    message:
-      "Failed to assign schema '…' to topic '…': Schema subject '…' not found in registry. Please register schema first.. Ensure schema is registered first.",
+    when: "the subject of a new topic is not registered, or has not reached this broker yet",
+    status: Code.Internal,
+    message: `${notPosted}schema subject '…' is not registered; register it first with \`danube schema register\``,
     error: { code: "SCHEMA_NOT_FOUND" },
     recovery: "few",
     async provoke(context) {
-      const topic = context.topic();
-      await context.other().createProducer({ topic });
       const unknown = context.subject("unknown");
       const tamper = changed<ProducerRequest>("CreateProducer", ({ schemaRef }) => {
         Object.assign(schemaRef ?? {}, { subject: unknown });
       });
-      return {
-        result: context.connect([tamper]).createProducer({ topic, schema: text(context.subject()) }),
-        passes: false,
-      };
+      const options = { topic: context.topic(), schema: text(context.subject()) };
+      return creating(context.connect([once(tamper)]).createProducer(options));
     },
   },
   {
@@ -247,7 +234,7 @@ export const createRows: ErrorRow[] = [
     message: "Not able to create the Producer: the topic … has an exclusive producer",
     error: { code: "EXCLUSIVE_PRODUCER" },
     recovery: "none",
-    embeddedOnlyReason: "Danube 0.15.1 and earlier do not enforce it; the message is the embedded broker's",
+    embeddedOnlyReason: "Danube does not enforce it; the message is the embedded broker's",
     onDemand: "returned natively only with `enforceExclusive`",
   },
 ];

@@ -3,11 +3,10 @@ import type {
   HealthCheckRequest_ClientType as ClientType,
   HealthCheckRequest,
   TopicLookupRequest,
-  TopicPartitionsResponse,
 } from "../../../../gen/danube/danube_api_pb.ts";
-import { prepareCall, sendUntilRejected } from "../calls.ts";
+import { prepareCall } from "../calls.ts";
 import type { ErrorRow } from "../row.ts";
-import { changed, tamperResponse } from "../wire.ts";
+import { changed } from "../wire.ts";
 
 export const badName = "The topic: … has an invalid format, should be: /namespace_name/topic_name";
 
@@ -37,22 +36,6 @@ export const lookupRows: ErrorRow[] = [
     },
   },
   {
-    id: "lookup-no-owner",
-    rpcs: ["TopicLookup"],
-    when: "a non-reliable topic has no owner after being unloaded",
-    status: Code.NotFound,
-    message: "Unable to find the requested topic: …",
-    error: { code: "UNAVAILABLE", outcome: "rejected" },
-    recovery: "time",
-    setups: ["cluster"],
-    provoke: async (context) => {
-      const topic = context.topic();
-      const { send } = await context.connect().createProducer({ topic, dispatch: "non-reliable" });
-      await context.admin.unload(topic);
-      return { ...(await sendUntilRejected(context, send)), passes: false };
-    },
-  },
-  {
     id: "partitions-unknown",
     rpcs: ["TopicPartitions"],
     when: "the topic does not exist; the partition list is empty, and `schemas.topicConfig` fails",
@@ -64,30 +47,6 @@ export const lookupRows: ErrorRow[] = [
       result: context.connect().schemas.topicConfig(context.topic()),
       passes: false,
     }),
-  },
-  {
-    id: "partitions-foreign",
-    rpcs: ["TopicPartitions"],
-    when: "a missing topic's name is a prefix of other topic names; the client ignores the other topics",
-    status: 0,
-    message: "",
-    error: { code: "TOPIC_NOT_FOUND" },
-    recovery: "none",
-    provoke: async (context) => {
-      const topic = context.topic();
-      await context.other().createProducer({ topic: `${topic}-longer` });
-      const listed: string[] = [];
-      const spy = tamperResponse<TopicPartitionsResponse>("TopicPartitions", ({ partitions }) =>
-        listed.push(...partitions),
-      );
-      const pending = context.connect([spy]).schemas.topicConfig(topic);
-      const result = pending.finally(() => {
-        if (!listed.includes(`${topic}-longer`)) {
-          throw new Error(`expected ${topic}-longer in the list, received ${listed.join() || "nothing"}`);
-        }
-      });
-      return { result, passes: false };
-    },
   },
   {
     id: "health-kind",

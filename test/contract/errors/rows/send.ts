@@ -22,15 +22,30 @@ const crashed = {
   recovery: "time",
 } as const;
 
-const noBuffer = "requires a write buffer (Valkey)";
+export const notServed = "topic … is not served by this broker any more, look it up again";
+
+/** An error of the storage layer, after which the message may be in the log. */
+function storageError(id: string, when: string, reason: string): ErrorRow {
+  return {
+    id,
+    rpcs: ["SendMessage"],
+    when,
+    status: Code.PermissionDenied,
+    message: `Unable to publish the message: ${reason}`,
+    error: { code: "UNAVAILABLE", outcome: "unknown" },
+    recovery: "few",
+    embeddedOnlyReason: "no setup has a failing disk or a write buffer",
+    onDemand: "the log is in memory",
+  };
+}
 
 export const sendRows: ErrorRow[] = [
   {
     id: "send-unknown-producer",
     rpcs: ["SendMessage"],
-    when: "the producer is unknown after a broker restart, topic move or topic deletion",
-    status: Code.NotFound,
-    message: "The producer with id … does not exist",
+    when: "the producer is unknown after a broker restart",
+    status: Code.Unavailable,
+    message: notServed,
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     provoke: sendWithWrongId((id) => (id.producerId = 99n)),
@@ -43,64 +58,19 @@ export const sendRows: ErrorRow[] = [
     message: "The producer with id … does not exist",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
-    setups: ["cluster"],
     async provoke(context) {
       const topic = context.topic();
       const { send } = await context.connect().createProducer({ topic, dispatch: "reliable" });
       await context.admin.remove(topic);
       return { result: (await sendUntilRejected(context, send)).result, passes: true };
     },
-    onDemand: "this setup cannot delete topics",
-  },
-  {
-    id: "send-gone",
-    rpcs: ["SendMessage"],
-    when: "a standalone broker still has the producer of a deleted topic; the client recreates the topic",
-    status: Code.PermissionDenied,
-    message: "Unable to publish the message: Topic … not found in registry",
-    error: { code: "UNAVAILABLE", outcome: "rejected" },
-    recovery: "time",
-    setups: ["standalone"],
-    async provoke(context) {
-      const topic = context.topic();
-      const { send } = await context
-        .connect([], { backoff: () => 1_000 })
-        .createProducer({ topic, dispatch: "reliable" });
-      await context.admin.remove(topic);
-      const failed = context.wire.failed("SendMessage");
-      const result = send("the message");
-      // A reader receives only later messages, so recreate the topic and start reading during the first backoff.
-      await failed;
-      await context.other().createProducer({ topic, dispatch: "reliable", name: "other" });
-      return { result, passes: true, sent: { text: "the message", arrivals: await context.read(topic) } };
-    },
-    onDemand: "this setup cannot delete topics",
-  },
-  {
-    id: "send-not-attached",
-    rpcs: ["SendMessage"],
-    when: "the producer belongs to a topic that was deleted and recreated",
-    status: Code.PermissionDenied,
-    message: "Unable to publish the message: the producer with id … is not attached to topic name: …",
-    error: { code: "UNAVAILABLE", outcome: "rejected" },
-    recovery: "time",
-    setups: ["standalone"],
-    async provoke(context) {
-      const topic = context.topic();
-      const { send } = await context.connect().createProducer({ topic, dispatch: "reliable" });
-      await context.admin.remove(topic);
-      await context.other().createProducer({ topic, dispatch: "reliable", name: "other" });
-      const arrivals = await context.read(topic);
-      return { result: send("the message"), passes: true, sent: { text: "the message", arrivals } };
-    },
-    onDemand: "this setup cannot delete topics",
   },
   {
     id: "send-other-topic",
     rpcs: ["SendMessage"],
     when: "the producer belongs to another topic",
     status: Code.PermissionDenied,
-    message: "Unable to publish the message: the producer with id … is not attached to topic name: …",
+    message: "The producer with id … is not authorized for topic …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     setups: ["standalone"],
@@ -114,32 +84,24 @@ export const sendRows: ErrorRow[] = [
     },
   },
   {
-    id: "send-draining",
+    id: "send-moved",
     rpcs: ["SendMessage"],
-    when: "the topic is being unloaded",
-    status: Code.PermissionDenied,
-    message: "Unable to publish the message: Topic … is draining or closed; retry lookup/moved",
+    when: "the topic is being unloaded, or has moved",
+    status: Code.Unavailable,
+    message: notServed,
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
     setups: ["cluster"],
     async provoke(context) {
-      // The broker drains for only a few milliseconds, so a send must be in flight at that moment.
-      for (let turn = 0; ; turn++) {
-        const topic = context.topic(`t${turn}`);
-        const { send } = await context.connect().createProducer({ topic, dispatch: "reliable" });
-        const arrivals = await context.read(topic);
-        // A subscription without any acknowledgement loses its position when the topic moves.
-        await send("before");
-        await arrivals.count("before", true);
-        const rejected = sendUntilRejected(context, send);
-        await context.admin.unload(topic);
-        const { text, result } = await rejected;
-        const draining = context.wire.calls("SendMessage").some(({ message }) => message.includes("draining"));
-        if (draining || turn === 9) {
-          return { result, passes: true, sent: { text, arrivals } };
-        }
-        await result;
-      }
+      const topic = context.topic();
+      const { send } = await context.connect().createProducer({ topic, dispatch: "reliable" });
+      const arrivals = await context.read(topic);
+      // A subscription without any acknowledgement loses its position when the topic moves.
+      await send("before");
+      await arrivals.count("before", true);
+      await context.admin.unload(topic);
+      const { text, result } = await sendUntilRejected(context, send);
+      return { result, passes: true, sent: { text, arrivals } };
     },
   },
   {
@@ -179,39 +141,20 @@ export const sendRows: ErrorRow[] = [
     embeddedOnlyReason: "such a topic is not loaded",
     onDemand: "the log is in memory",
   },
-  {
-    id: "send-log-closed",
-    rpcs: ["SendMessage"],
-    when: "the write-ahead log writer has stopped; the message may have been stored",
-    status: Code.PermissionDenied,
-    message: "Unable to publish the message: Other: wal writer channel closed",
-    error: { code: "UNAVAILABLE", outcome: "unknown" },
-    recovery: "few",
-    embeddedOnlyReason: "the topic starts rejecting messages microseconds earlier",
-    onDemand: "the log is in memory",
-  },
-  {
-    id: "send-log-encoding",
-    rpcs: ["SendMessage"],
-    when: "the message cannot be encoded for the write-ahead log",
-    status: Code.PermissionDenied,
-    message: "Unable to publish the message: I/O error: bincode serialize failed: …",
-    error: { code: "PERMISSION_DENIED", outcome: "rejected" },
-    recovery: "none",
-    embeddedOnlyReason: "every message can be encoded",
-    onDemand: "the log is in memory",
-  },
-  {
-    id: "send-buffer",
-    rpcs: ["SendMessage"],
-    when: "buffering for the write-ahead log fails; the message may have been stored",
-    status: Code.PermissionDenied,
-    message: "Unable to publish the message: Other: write buffer …",
-    error: { code: "UNAVAILABLE", outcome: "unknown" },
-    recovery: "few",
-    embeddedOnlyReason: noBuffer,
-    onDemand: "there is no write buffer",
-  },
+  storageError("send-log-closed", "the log's writer has stopped", "Other: wal writer channel closed"),
+  storageError(
+    "send-log-stopped",
+    "the log's writer stops during the write",
+    "WAL error: wal writer dropped write ack",
+  ),
+  storageError("send-log-disk", "the disk is full or has failed", "WAL error: wal write failed: I/O error: …"),
+  storageError("send-log-encoding", "the message cannot be encoded", "I/O error: bincode serialize failed: …"),
+  storageError("send-buffer", "the write buffer rejects a logged message", "Other: write buffer XADD+WAIT failed: …"),
+  storageError(
+    "send-buffer-replicas",
+    "too few replicas of the write buffer confirm a logged message",
+    "Other: write buffer WAIT timed out: … of … replicas confirmed",
+  ),
   {
     id: "send-new-words",
     rpcs: ["SendMessage"],
@@ -220,7 +163,7 @@ export const sendRows: ErrorRow[] = [
     message: "Unable to publish the message: …",
     error: { code: "PERMISSION_DENIED", outcome: "rejected" },
     recovery: "none",
-    embeddedOnlyReason: "all responses of 0.15.1 are recognized",
+    embeddedOnlyReason: "all responses of 0.23 are recognized",
     onDemand: "all responses are recognized",
   },
   {
@@ -231,25 +174,6 @@ export const sendRows: ErrorRow[] = [
     async provoke(context) {
       const drop = changed<{ msgId: unknown }>("SendMessage", (message) => (message.msgId = undefined));
       return { ...(await sending(context, [drop])), passes: false };
-    },
-  },
-  {
-    id: "send-protobuf",
-    rpcs: ["SendMessage"],
-    when: "payload validation of a Protobuf message crashes the broker's handler",
-    ...crashed,
-    async provoke(context) {
-      const [topic, subject] = [context.topic(), context.subject()];
-      const schema = {
-        subject,
-        type: "protobuf" as const,
-        definition: "message M {}",
-        encode: (_: string) => new Uint8Array(),
-      };
-      const { send } = await context.connect().createProducer({ topic, schema });
-      const { schemas } = context.other();
-      await schemas.configureTopic(topic, { subject, policy: "enforce", payloadValidation: true });
-      return { result: send("anything"), passes: false };
     },
   },
 ];

@@ -2,6 +2,7 @@ import { Code } from "@connectrpc/connect";
 import type { SubscribeOptions } from "@danube-messaging/client";
 import {
   type ConsumerRequest,
+  ConsumerRequest_InitialPosition as InitialPosition,
   TopicLookupResponse_LookupType as LookupType,
   type ConsumerRequest_SubscriptionType as SubscriptionType,
   type TopicLookupResponse,
@@ -36,29 +37,6 @@ const subscribeAlongside = (
     return { result: context.connect().subscribe(last), passes: false };
   };
 };
-
-const racers = 8;
-
-/** Has eight consumers subscribe to a new topic concurrently, until a response contains `text`. */
-function racing(text: string, nameOf: (racer: number) => string): Provoke {
-  return async (context) => {
-    const clients = Array.from({ length: racers }, () => context.connect());
-    const other = context.other();
-    for (let round = 1; ; round++) {
-      const topic = context.topic(`race-${round}`);
-      await other.createProducer({ topic });
-      const results = await Promise.allSettled(
-        clients.map((danube, i) => danube.subscribe({ topic, subscription: nameOf(i), name: `racer-${i}` })),
-      );
-      const failed = results.flatMap((result) => (result.status === "rejected" ? [result.reason as Error] : []));
-      const found = failed.find(({ message }) => message.includes(text));
-      if (found || round === 500) {
-        const result = Promise.reject(found ?? new Error("no consumer was rejected with the expected message"));
-        return { result, passes: false, calls: round * racers };
-      }
-    }
-  };
-}
 
 export const subscribeRows: ErrorRow[] = [
   {
@@ -108,7 +86,7 @@ export const subscribeRows: ErrorRow[] = [
   {
     id: "subscribe-exclusive",
     rpcs: ["Subscribe"],
-    when: "an exclusive subscription already has another consumer, whether connected or not",
+    when: "an exclusive subscription already has another consumer, which is connected or has not expired yet",
     status: Code.PermissionDenied,
     message:
       "Not able to subscribe to the topic … due to Not allowed to add the Consumer: second, the Exclusive subscription can't be shared with other consumers",
@@ -133,8 +111,7 @@ export const subscribeRows: ErrorRow[] = [
     status: Code.PermissionDenied,
     message: "Not able to subscribe to the topic … due to Subscription limit reached for topic …. Current: …, Limit: …",
     ...limited,
-    setups: ["policies"],
-    provoke: racing("due to Subscription limit", (racer) => `subscription-${racer}`),
+    embeddedOnlyReason: "it depends on the order of concurrent calls",
     onDemand: "calls are handled sequentially",
   },
   {
@@ -154,8 +131,7 @@ export const subscribeRows: ErrorRow[] = [
     status: Code.PermissionDenied,
     message: "Not able to subscribe to the topic … due to Consumer limit per topic reached for …. Current: …, Limit: …",
     ...limited,
-    setups: ["policies"],
-    provoke: racing("due to Consumer limit per topic", (racer) => `subscription-${racer % 2}`),
+    embeddedOnlyReason: "it depends on the order of concurrent calls",
     onDemand: "calls are handled sequentially",
   },
   {
@@ -178,6 +154,26 @@ export const subscribeRows: ErrorRow[] = [
     error: { code: "PROTOCOL" },
     recovery: "none",
     provoke: subscribing((request) => (request.subscriptionType = 7 as SubscriptionType)),
+  },
+  {
+    id: "subscribe-position",
+    rpcs: ["Subscribe"],
+    when: "the initial position is unknown (version mismatch)",
+    status: Code.InvalidArgument,
+    message: "unknown initial_position 7: use Latest or Earliest",
+    error: { code: "PROTOCOL" },
+    recovery: "none",
+    provoke: subscribing((request) => (request.initialPosition = 7 as InitialPosition)),
+  },
+  {
+    id: "subscribe-no-history",
+    rpcs: ["Subscribe"],
+    when: "a subscription of a non-reliable topic is to start at the earliest message",
+    status: Code.FailedPrecondition,
+    message: "topic … is non-reliable and keeps no history: initial position Earliest needs a reliable topic",
+    error: { code: "DISPATCH_MISMATCH" },
+    recovery: "none",
+    provoke: subscribing((request) => (request.initialPosition = InitialPosition.Earliest)),
   },
   {
     id: "subscribe-unloaded",
