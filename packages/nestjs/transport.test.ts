@@ -266,10 +266,13 @@ test("rejects a pattern that consists only of a wildcard", async () => {
   expect(String(failure)).toContain("must contain a letter or digit");
 });
 
-test.each(["größe", "order.part.added"])("rejects pattern %s, which is not a valid topic name", async (pattern) => {
-  const { failure } = await service((server) => server.addHandler(pattern, async () => {}, true));
-  expect(String(failure)).toContain('"topic" must be');
-});
+test.each(["order.part.1", "/shop/new orders"])(
+  "rejects pattern %s, which is not a valid topic name",
+  async (pattern) => {
+    const { failure } = await service((server) => server.addHandler(pattern, async () => {}, true));
+    expect(String(failure)).toContain('"topic" must');
+  },
+);
 
 test.each([undefined, "drop"] as const)(
   "controlAttributes: %s forwards only the application attributes of a request",

@@ -1,8 +1,9 @@
+import { parseTopicOrPartition } from "../cluster/names/topic-name.ts";
 import { applyContext, contextOptions, warnOfUnusedContext } from "./contexts.ts";
 import { formatDefinitionList, formatOptionHelp, wrap } from "./help.ts";
 import { cliName } from "./invocation.ts";
 import type { Options, Values } from "./options.ts";
-import { parse, UsageError } from "./usage.ts";
+import { parse, UsageError, withUsageErrors } from "./usage.ts";
 
 /** A CLI command. */
 export interface Command {
@@ -24,6 +25,7 @@ export interface CommandDefinition<O extends Options> {
   /** Help text. Indented lines are examples and are printed verbatim; other lines are wrapped. */
   description: string;
   options: O;
+  /** Receives each argument whose name ends in `TOPIC` in its canonical form. */
   run(values: Values<O>, args: string[]): Promise<number>;
 }
 
@@ -48,11 +50,14 @@ export function defineCommand<const O extends Options>(definition: CommandDefini
           `unexpected argument: expected at most ${argumentNames.length}, received ${positionals.length}; usage: ${usage}`,
         );
       }
+      const canonical = await withUsageErrors(() =>
+        positionals.map((value, i) => (argumentNames[i]?.endsWith("TOPIC") ? parseTopicOrPartition(value) : value)),
+      );
       const resolved = applyContext(values);
       if (needsConnection) {
         warnOfUnusedContext(resolved);
       }
-      return definition.run(resolved as Values<O>, positionals);
+      return definition.run(resolved as Values<O>, canonical);
     },
   };
 }

@@ -1,4 +1,4 @@
-import { checkTopic } from "../cluster/names/topic-name.ts";
+import { parseTopic } from "../cluster/names/topic-name.ts";
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import { type ReplayDeadLettersOptions, type ReplayDeadLettersResult, replayDeadLetters } from "../entries/main.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
@@ -40,7 +40,7 @@ A dead letter stays if its subscription is not found, if its message fails again
       ...bulkOptions,
     },
     async run(values, [topic = ""]) {
-      await withUsageErrors(() => checkTopic(topic));
+      await withUsageErrors(() => parseTopic(topic));
       // A replay can do without the admin API, so it ignores a DANUBE_ADMIN_URL of another cluster.
       if (values.admin !== undefined) {
         await checkSameCluster(values, topic);

@@ -1,4 +1,5 @@
-import { checkDeadLetterTopic } from "../consumer/dead-letters/letter-topic.ts";
+import { parseTopic } from "../cluster/names/topic-name.ts";
+import { parseDeadLetterTopic } from "../consumer/dead-letters/letter-topic.ts";
 import { checkBoolean, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import type { Payload } from "../producer/message.ts";
@@ -10,7 +11,7 @@ import type { PayloadDecoder, Schema } from "../schema/schema.ts";
 
 /** Options for {@link defineTopic}: the settings on which all producers and consumers of a topic must agree. */
 export interface TopicOptions<In = Payload, Out = Uint8Array, Name extends string = string> {
-  /** The topic name, in the form `"/namespace/topic"`. */
+  /** The topic name, such as `"/default/orders"`, or `"orders"` for short. */
   topic: string;
   /** The schema of producers and consumers. Without one, payloads are bytes or strings. */
   schema?: Schema<In, Out> | undefined;
@@ -83,7 +84,8 @@ export function defineTopic<In = Payload, Out = Uint8Array, Name extends string 
 ): TopicDefinition<In, Out, Name> {
   const known = ["topic", "schema", "partitions", "dispatch", "subscriptions", "create"];
   checkOptions("the options of defineTopic()", options, known);
-  const { topic, schema, partitions, dispatch = "reliable", subscriptions, create = true } = options;
+  const { schema, partitions, dispatch = "reliable", subscriptions, create = true } = options;
+  const topic = parseTopic(options.topic);
   checkBoolean("create", create);
   checkDispatch(dispatch);
   const listed = Array.isArray(subscriptions) ? subscriptions.map(withoutDeadLetter) : subscriptions;
@@ -95,28 +97,29 @@ export function defineTopic<In = Payload, Out = Uint8Array, Name extends string 
 
   // A non-reliable topic stores nothing for a subscription, so there is nothing to create in advance.
   const settings = { dispatch, partitions, subscriptions: create && dispatch === "reliable" ? listed : undefined };
-  const consumers = (subscriptions ?? []).map(({ name, type, deadLetter }) => [
-    name,
-    { topic, subscription: name, type, schema, deadLetter, create: create ? settings : undefined },
-  ]);
+  const consumers = (subscriptions ?? []).map(({ name, type, deadLetter: deadLetterName }, i) => {
+    const deadLetter = resolveDeadLetter(`subscriptions[${i}].deadLetter`, deadLetterName, topic);
+    return [name, { topic, subscription: name, type, schema, deadLetter, create: create ? settings : undefined }];
+  });
   return {
     producer: { topic, schema: schema ?? (defaultSchema as never), ...settings, create: create && undefined },
     consumers: Object.fromEntries(consumers),
   };
+}
 
-  /** Leaves an invalid entry to the producer's checks. */
-  function withoutDeadLetter(entry: TopicSubscription, i: number): ProducerSubscription {
-    if (typeof entry !== "object") {
-      return entry;
-    }
-    checkOptions(`"subscriptions[${i}]"`, entry, ["name", "type", "deadLetter"]);
-    const { deadLetter, ...subscription } = entry;
-    const name = `subscriptions[${i}].deadLetter`;
-    if (typeof deadLetter === "string") {
-      checkDeadLetterTopic(name, deadLetter, topic);
-    } else if (deadLetter !== undefined) {
-      throw optionError(name, "must be a topic name; pass a function to subscribe() instead");
-    }
-    return subscription;
+/** Leaves an invalid entry to the producer's checks. */
+function withoutDeadLetter(entry: TopicSubscription, i: number): ProducerSubscription {
+  if (typeof entry !== "object") {
+    return entry;
   }
+  checkOptions(`"subscriptions[${i}]"`, entry, ["name", "type", "deadLetter"]);
+  const { deadLetter: _, ...subscription } = entry;
+  return subscription;
+}
+
+function resolveDeadLetter(option: string, name: unknown, topic: string): string | undefined {
+  if (name !== undefined && typeof name !== "string") {
+    throw optionError(option, "must be a topic name; pass a function to subscribe() instead");
+  }
+  return name === undefined ? undefined : parseDeadLetterTopic(option, name, topic);
 }

@@ -1,4 +1,4 @@
-import { checkTopic } from "../cluster/names/topic-name.ts";
+import { parseTopic } from "../cluster/names/topic-name.ts";
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import type { Message } from "../consumer/message.ts";
 import { DanubeError } from "../errors.ts";
@@ -103,7 +103,7 @@ export async function replayDeadLetters(
   topic: string,
   options: ReplayDeadLettersOptions = {},
 ): Promise<ReplayDeadLettersResult> {
-  checkTopic(topic);
+  topic = parseTopic(topic);
   checkOptions("the options of replayDeadLetters()", options, [
     "allSubscriptions",
     "consumersRunning",

@@ -1,6 +1,6 @@
 import { cancelTaskTree } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { checkTopic } from "../cluster/names/topic-name.ts";
+import { parseTopic } from "../cluster/names/topic-name.ts";
 import { type FeatureRequirement, queryOwner } from "../cluster/operations/admin-query.ts";
 import { findLayout } from "../cluster/operations/find-layout.ts";
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
@@ -32,14 +32,11 @@ export async function cancel(
   options: CancelOptions,
 ): Promise<string> {
   checkOptions("the options of cancel()", options, ["topics", "task"]);
-  const topics = options.topics;
   const task = taskId(options.task);
-  if (!Array.isArray(topics) || topics.length === 0) {
+  if (!Array.isArray(options.topics) || options.topics.length === 0) {
     throw new TypeError('"topics" must be a non-empty array of topic names');
   }
-  for (const topic of topics) {
-    checkTopic(topic);
-  }
+  const topics = Array.from(options.topics, (name) => parseTopic(name));
   await runWithTimeout(cluster, { name: feature.name, timeoutMs: defaults.sendTimeoutMs, closing }, async (signal) => {
     const cancellations = topics.map(async (name) => {
       const layout = await findLayout(cluster, name, signal);

@@ -191,7 +191,7 @@ export const publishCases: Case[] = [
       const danube = connect();
       const producer = await danube.createProducer({ topic: topic() });
       const invalidCases: [string, () => Promise<unknown>][] = [
-        ["topic", () => danube.createProducer({ topic: "no-slash" })],
+        ["topic", () => danube.createProducer({ topic: "no spaces" })],
         ["topic", () => danube.createProducer({ topic: "/default//a" })],
         ["topic", () => danube.createProducer({ topic: "/default/a-part-1" })],
         ["topic", () => danube.createProducer({ topic: "/default/sp ace" })],

@@ -17,7 +17,7 @@ const failingTest = `
   import { scenario } from "../../test/simulation/harness/scenario.ts";
   scenario("fails", async (sim) => {
     await sim.startCluster();
-    const error = await sim.spawn().connect().createProducer({ topic: "orders" }).catch((error) => error);
+    const error = await sim.spawn().connect().createProducer({ topic: "new orders" }).catch((error) => error);
     throw Object.assign(error, { message: "as text: " + JSON.stringify(toSourceStack(error.stack)) });
   });`;
 const configOf = (file: string) => `
@@ -37,15 +37,15 @@ test("the stack trace and the coverage of a simulation refer to the lines of the
     env: { NO_COLOR: "1" },
   });
 
-  const position = `${source}:${lineOf("throw invalidTopicError")}:`;
-  expect(output).toContain(`❯ checkTopic ${position}`);
-  expect(output).toContain(`at checkTopic (${position}`);
+  const position = `${source}:${lineOf("throw withDetails")}:`;
+  expect(output).toContain(`❯ parseTopicOrPartition ${position}`);
+  expect(output).toContain(`at parseTopicOrPartition (${position}`);
 
   const files = JSON.parse(readFileSync(inFolder("coverage/coverage-final.json"), "utf8"));
   const { s: counts, statementMap } = files[resolve(source)];
   const countAt = (text: string) =>
     counts[Object.keys(counts).find((id) => statementMap[id].start.line === lineOf(text)) as string];
-  const lines = ["throw invalidTopicError", "const hint =", "return topicPattern.test", "return match ?"];
+  const lines = ["throw withDetails", "const problem =", "return segments.every", "return match ?"];
   expect(lines.map(countAt)).toEqual([1, 1, 1, 0]);
   expect(Object.keys(files).filter((file) => !file.startsWith(resolve("src")))).toEqual([]);
 });

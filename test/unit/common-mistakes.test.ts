@@ -4,7 +4,6 @@ import { type } from "arktype";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
-import { connectAdmin } from "../../src/entries/admin.ts";
 import { avro } from "../../src/entries/avro.ts";
 import { connect, json, text } from "../../src/entries/main.ts";
 import { protobuf } from "../../src/entries/protobuf.ts";
@@ -25,28 +24,6 @@ test("send() suggests a fix if the payload is an object and the producer has no 
 });
 
 const Order = z.object({ id: z.string() });
-
-test.each([
-  ["orders", 'not "orders"; did you mean "/default/orders"?'],
-  ["/orders", 'did you mean "/default/orders"?'],
-  ["shop/orders", 'did you mean "/shop/orders"?'],
-  ["orders.v2", '"/default/orders.v2"? (topic names with dots or more than two segments require Danube 0.17 or later)'],
-  ["orders-part-1", 'not "orders-part-1"'],
-  ["my orders", 'not "my orders"'],
-])("the topic name %j is completed if that makes it valid", async (topic, ending) => {
-  await using broker = await startBroker();
-  await using danube = connect({ brokers: broker.urls });
-  await using admin = connectAdmin(broker.adminUrl);
-  const calls = [
-    danube.createProducer({ topic }),
-    danube.subscribe({ topic, subscription: "billing" }),
-    admin.topics.describe(topic),
-  ];
-  for (const { message } of await Promise.all(calls.map((call) => call.catch((error) => error)))) {
-    expect(message.slice(-ending.length)).toBe(ending);
-    expect(message).not.toContain('"."');
-  }
-});
 
 test("a subscription that is only a name", async () => {
   await using danube = connect("http://127.0.0.1:1");

@@ -30,7 +30,7 @@ test("with create: false, nothing creates the topic or lists its subscriptions",
 });
 
 test.each<[object, string]>([
-  [{ topic: "orders" }, "topic"],
+  [{ topic: "new orders" }, "topic"],
   [{ schema: {} }, '"schema"'],
   [{ partitions: 0 }, '"partitions"'],
   [{ dispatch: "durable" }, '"dispatch"'],
@@ -41,7 +41,7 @@ test.each<[object, string]>([
   [{ subscriptions: [{ name: "a" }, { name: "a" }] }, '"subscriptions'],
   [{ subscriptions: [{ name: "a", type: "single" }] }, '"subscriptions[0].type"'],
   [{ subscriptions: [{ name: "a", deadLetter: topic }] }, '"subscriptions[0].deadLetter" must be different'],
-  [{ subscriptions: [{ name: "a", deadLetter: "dead" }] }, "dead"],
+  [{ subscriptions: [{ name: "a", deadLetter: "dead orders" }] }, "dead orders"],
   [{ subscriptions: [{ name: "a", deadLetter() {} }] }, "pass a function to subscribe()"],
 ])("rejects %j", (options, message) => {
   const define = () => defineTopic({ topic, ...options });

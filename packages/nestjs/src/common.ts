@@ -42,5 +42,5 @@ export function rejectTopicOption(label: string, options: object | undefined): v
  * other punctuation, because Danube 0.16 and earlier reject dots in topic names.
  */
 export function topicOf(route: string, namespace: string = "default"): string {
-  return /^\/[^/]+\/./.test(route) ? route : `/${namespace}/${route.match(/[\p{L}\d_-]+/gu)?.join("-") ?? ""}`;
+  return /^\/[^/]+\/./.test(route) ? route : `/${namespace}/${route.match(/[\p{Alphabetic}\d_-]+/gu)?.join("-") ?? ""}`;
 }

@@ -1,39 +1,67 @@
 import { checkString } from "../../lib/check.ts";
-import { argumentError, withDetails } from "../../lib/error-details.ts";
+import { optionError, withDetails } from "../../lib/error-details.ts";
 
-/** The hint for a topic name that passes {@link checkTopic} but is rejected by a broker. */
+// Names are converted to their canonical form where they enter the client, so all other code can compare them as text.
+
+/** The hint for a topic name that passes {@link parseTopic} but is rejected by a broker. */
 export const nameHint = "topic names with dots or more than two segments require Danube 0.17 or later";
 
-// Danube 0.17 or later writes the dead letters of a partition to a topic that ends in `-part-0-dlq`.
-const topicPattern = /^(?!.*-part-(?!\d+-dlq$))(\/(?!\.\.?(\/|$))[\w.-]+){2,}$/;
+/** Describes the names that {@link isNameSegment} accepts. */
+export const segmentFormat = 'letters, digits, "_", "-" and "."';
+
+/** Whether `text` is a valid namespace, or a valid part of a topic name between two slashes. */
+export function isNameSegment(text: string): boolean {
+  return /^(?!\.\.?$)[\p{Alphabetic}\p{N}_.-]+$/u.test(text);
+}
 
 /**
- * Validates a topic name. The check is stricter than that of brokers, which accept non-ASCII letters but later fail on
- * some of them, and which treat every name that contains `-part-` as a partition. Dots and more than two segments pass
- * this check, but require Danube 0.17 or later.
+ * Returns the `/namespace/topic` that brokers resolve a name to, or `undefined` if they reject it. The leading slash is
+ * optional, and a name of one segment is in the namespace `default`.
  */
+export function canonicalTopic(name: string): string | undefined {
+  const segments = name.trim().replace(/^\//, "").split("/");
+  const namespace = segments.length === 1 ? "/default" : "";
+  return segments.every(isNameSegment) ? `${namespace}/${segments.join("/")}` : undefined;
+}
+
+/** Returns the canonical name of a topic or of one of its partitions. Throws a `TypeError` that mentions `option`. */
+export function parseTopicOrPartition(name: unknown, option: string = "topic"): string {
+  checkString(option, name);
+  const canonical = canonicalTopic(name);
+  if (canonical === undefined) {
+    const invalidTopic = name.slice(0, 200);
+    const problem = `must be a name such as /namespace/topic (${segmentFormat}), not ${JSON.stringify(invalidTopic)}`;
+    throw withDetails(optionError(option, problem), { options: [option], invalidTopic });
+  }
+  return canonical;
+}
+
+/**
+ * Returns the canonical name of a whole topic. Rejects the name of a partition, because a client that creates
+ * `orders-part-9` changes the partition count of `orders`, and with it the partition of each key.
+ */
+export function parseTopic(name: unknown, option: string = "topic"): string {
+  const canonical = parseTopicOrPartition(name, option);
+  if (partitionIndexOf(canonical) !== undefined) {
+    const topic = withoutPartition(canonical).slice(0, 200);
+    throw optionError(option, `must not end in -part-N, which names a partition; specify its topic, ${topic}`);
+  }
+  return canonical;
+}
+
 export function checkTopic(topic: unknown): asserts topic is string {
-  checkString("topic", topic);
-  if (!topicPattern.test(topic)) {
-    throw invalidTopicError(topic, '/namespace/topic (letters, digits, "_" and "-", without "-part-")');
+  if (parseTopic(topic) !== topic) {
+    throw invalidTopicError(String(topic), "/namespace/topic");
   }
 }
 
-/** Creates the error for a topic name that does not have `format`. */
 export function invalidTopicError(topic: string, format: string): TypeError {
-  const invalidTopic = topic.slice(0, 200);
-  const suggestion = suggestTopic(invalidTopic);
-  const caveat = invalidTopic.includes(".") ? ` (${nameHint})` : "";
-  const hint = suggestion === undefined ? "" : `; did you mean "${suggestion}"?${caveat}`;
-  const error = argumentError(`"topic" must be ${format}, not ${JSON.stringify(invalidTopic)}${hint}`);
-  return withDetails(error, { options: ["topic"], invalidTopic });
+  return optionError("topic", `must be ${format}, not ${JSON.stringify(topic.slice(0, 200))}`);
 }
 
-/** Completes a topic name that lacks only its namespace or its leading slash. */
-export function suggestTopic(topic: string): string | undefined {
-  const path = topic.replace(/^\//, "");
-  const suggestion = path.includes("/") ? `/${path}` : `/default/${path}`;
-  return topicPattern.test(suggestion) ? suggestion : undefined;
+/** Returns the namespace in a canonical topic name. */
+export function namespaceOf(topic: string): string {
+  return topic.split("/")[1] as string;
 }
 
 /** Returns the broker-side name of the partition with the given index. */

@@ -1,4 +1,4 @@
-import { checkTopic } from "../../cluster/names/topic-name.ts";
+import { parseTopic } from "../../cluster/names/topic-name.ts";
 import { optionError } from "../../lib/error-details.ts";
 import type { Codec } from "../../schema/encode.ts";
 
@@ -7,11 +7,13 @@ import type { Codec } from "../../schema/encode.ts";
 /** The name of the subscription that retains dead letters. It must exist before the first dead letter is published. */
 export const deadLetterSubscription = "dead-letters";
 
-export function checkDeadLetterTopic(option: string, deadLetter: string, topic: string): void {
-  checkTopic(deadLetter);
+/** Returns the canonical name of the dead-letter topic for the canonical `topic`. */
+export function parseDeadLetterTopic(option: string, name: string, topic: string): string {
+  const deadLetter = parseTopic(name, option);
   if (deadLetter === topic) {
     throw optionError(option, "must be different from the subscribed topic");
   }
+  return deadLetter;
 }
 
 /** A pass-through codec that preserves a message's schema ID and version. */

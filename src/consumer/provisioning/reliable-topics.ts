@@ -5,7 +5,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { partitionName } from "../../cluster/names/topic-name.ts";
 import { findLayout } from "../../cluster/operations/find-layout.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
-import { DanubeError } from "../../errors.ts";
+import { DanubeError, isDanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { reliableTopicAdvice } from "../../producer/setup/registration.ts";
@@ -41,9 +41,8 @@ export async function checkDeadLetterTopic(
     return;
   }
   const layout = await findLayout(cluster, topic, signal).catch((error) => {
-    // Brokers before 0.17 reject names that are not of this form. Other failures may end before the first
-    // dead letter.
-    if (signal.aborted || !/^\/[\w-]+\/[\w-]+$/.test(topic)) {
+    // Other failures may end before the first dead letter.
+    if (signal.aborted || (isDanubeError(error) && error.code === "INVALID_TOPIC")) {
       throw error;
     }
   });

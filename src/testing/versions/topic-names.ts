@@ -1,3 +1,4 @@
+import { canonicalTopic } from "../../cluster/names/topic-name.ts";
 import type { BrokerErrors } from "./errors.ts";
 import { hasFeature, type Version } from "./features.ts";
 
@@ -5,10 +6,9 @@ import { hasFeature, type Version } from "./features.ts";
 export type TopicNameResolver = (input: string) => string;
 
 const segmentPattern = /^[\p{Alphabetic}\p{N}_-]*$/u;
-const dottedSegmentPattern = /^(?!\.{1,2}$)[\p{Alphabetic}\p{N}_.-]+$/u;
 
 export function createTopicNameResolver(version: Version, errors: BrokerErrors): TopicNameResolver {
-  const resolve = hasFeature(version, "topicPaths") ? qualifyName : validateThreePartName;
+  const resolve = hasFeature(version, "topicPaths") ? canonicalTopic : validateThreePartName;
   return (input) => {
     const name = resolve(input);
     if (name === undefined) {
@@ -22,10 +22,4 @@ export function createTopicNameResolver(version: Version, errors: BrokerErrors):
 function validateThreePartName(input: string): string | undefined {
   const parts = input.split("/");
   return parts.length === 3 && parts.every((part) => segmentPattern.test(part)) ? input : undefined;
-}
-
-function qualifyName(input: string): string | undefined {
-  const parts = input.trim().replace(/^\//, "").split("/");
-  const path = parts.length === 1 ? ["default", ...parts] : parts;
-  return path.every((part) => dottedSegmentPattern.test(part)) ? `/${path.join("/")}` : undefined;
 }

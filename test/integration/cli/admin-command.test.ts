@@ -263,7 +263,7 @@ test("creates, lists, describes and deletes namespaces", async () => {
 });
 
 test.each<[Group, string, string[], string]>([
-  ["topics", "create", ["orders"], "did you mean /default/orders?"],
+  ["topics", "create", ["orders-part-1"], "names a partition"],
   ["topics", "create", ["/default/a", "--reliable", "--non-reliable"], "mutually exclusive"],
   ["topics", "create", ["/default/a", "--partitions", "3"], "pass --reliable to store messages, or --non-reliable"],
   ["topics", "list", ["--admin", "tcp://a"], "--admin is not a valid broker URL"],

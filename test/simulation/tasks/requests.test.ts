@@ -157,11 +157,15 @@ scenario("a handler receives the reply to its request while the client is closin
   expect(await orders.run(() => request("?"))).toMatchObject({ handled: 1 });
 });
 
-scenario("rejects a reply topic whose name starts with the request topic name", async (sim) => {
+scenario("a reply topic may have any name but that of the request topic", async (sim) => {
   const { danube, cluster } = await setUp(sim);
-  await danube.createRequester({ topic: "/default/_re" });
-  expect(cluster.topics().map((info) => info.topic)).toEqual(["/default/_re", "/default/0-replies"]);
-  await expect(danube.createRequester({ topic, replyTopic: `${topic}-replies` })).rejects.toThrow(TypeError);
+  await danube.createRequester({ topic: "_re" });
+  await danube.createRequester({ topic: "_re", replyTopic: "_re-answers" });
+  const names = cluster.topics().map((info) => info.topic);
+  expect(names).toEqual(["/default/_re", "/default/_replies", "/default/_re-answers"]);
+  await expect(danube.createRequester({ topic: "_re", replyTopic: "default/_re" })).rejects.toThrow(
+    '"replyTopic" must be different',
+  );
 });
 
 scenario.each(["reliable", "non-reliable"])(

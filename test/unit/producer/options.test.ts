@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { checkTopic } from "../../../src/cluster/names/topic-name.ts";
 import {
   checkSendOptions,
   type ProducerOptions,
@@ -115,58 +114,6 @@ describe("resolveProducerOptions", () => {
       dispatch: "reliable",
       retention: { segmentSizeMb: 5, retention: "until-acknowledged", retentionSeconds: 86_400 },
     });
-  });
-});
-
-describe("topic names", () => {
-  test.each([
-    "/default/topic",
-    "/a/b",
-    "/my-ns/my_topic-2",
-    "/_/-",
-    "/default/part-1",
-    "/default/x-part",
-    "/9/9",
-    "/default/orders.v1",
-    "/iot/sensors/temp.c/7",
-    "/a.b/.c",
-    "/default/...",
-  ])("accepts the topic name %s", (name) => expect(() => checkTopic(name)).not.toThrow());
-
-  test.each([
-    "default/topic",
-    "/default",
-    "/default/",
-    "//topic",
-    "/default/topic/",
-    "/default//a",
-    "/default/a/",
-    "/default/.",
-    "/default/..",
-    "/default/./a",
-    "/default/../a",
-    "/../a",
-    "/default/ü",
-    "/default/漢",
-    "/default/a b",
-    "/default/a/b-part-0",
-    " /default/topic",
-    "/default/topic ",
-    "/default/topic\n",
-    "\n/default/topic",
-    "/default/topic\0",
-    "/default/a-part-0",
-    "/default/a-part-x",
-    "/default/-part-",
-    "/default/a-part-x-dlq",
-    "/default/a-part-0-dlq-part-0",
-    "/x-part-1/topic",
-  ])("rejects the topic name %j", (name) => {
-    expect(typeError(() => checkTopic(name))).toContain('"topic"');
-  });
-
-  test("truncates a 1 MB topic name in the error message", () => {
-    expect(typeError(() => checkTopic(`/default/ ${"x".repeat(1_000_000)}`)).length).toBeLessThan(500);
   });
 });
 

@@ -265,7 +265,7 @@ test.each([
   [{ subscriptions: [{ name: "a" }, { name: "a", type: "exclusive" }] }, /duplicate name "a"/],
   [{ subscriptions: [{ name: "a" }], dispatch: "non-reliable" }, /reliable/],
   [{ subscriptions: [{ name: "a" }], admin: {} }, /connectAdmin/],
-  [{ subscriptions: [{ name: "a" }], topic: "orders" }, /"topic"/],
+  [{ subscriptions: [{ name: "a" }], topic: "new orders" }, /"topic"/],
 ])("rejects the options %j with a TypeError before connecting", async (options, message) => {
   const { danube } = client(await start());
   const invalid = danube.createProducer({ topic, ...options } as ProducerOptions);
