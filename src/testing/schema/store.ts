@@ -56,7 +56,7 @@ export class Subject {
   }
 
   /** Compares a schema with the latest active version only. Without one, any schema of any type is compatible. */
-  findIncompatibilities(schema: ParsedSchema, mode = this.mode): string[] {
+  findIncompatibilities(schema: ParsedSchema, mode: CompatibilityMode = this.mode): string[] {
     const latest = this.activeVersions.at(-1)?.schema;
     if (latest && latest.type !== schema.type) {
       return [`subject '${this.name}' holds ${latest.type} schemas, not ${schema.type}`];
