@@ -66,7 +66,7 @@ test("does not outrun a consumer on Danube 0.15.1, and states the broker's limit
   const longFile = join(folder, "long.log");
   const sent = numberedTexts(600);
   writeFileSync(longFile, sent.join("\n"));
-  await using broker = await startBroker({ faults: "0.15.1" });
+  await using broker = await startBroker({ generation: "0.15", faults: "0.15.1" });
   await using danube = connect({ brokers: broker.urls });
   const index = await danube.subscribe({ topic, subscription: "index", create: { dispatch: "reliable" } });
   const received: string[] = [];

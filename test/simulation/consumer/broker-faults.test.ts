@@ -10,7 +10,7 @@ import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 const topic = "/default/orders";
 
 async function start(sim: Simulation) {
-  const cluster = await sim.startCluster({ brokers: 2, failoverMs, faults: "0.15.1" });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 2, failoverMs, faults: "0.15.1" });
   await cluster.createTopic(topic);
   return {
     cluster,

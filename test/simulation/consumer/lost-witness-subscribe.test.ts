@@ -8,7 +8,7 @@ const topic = "/default/orders";
 scenario.slow(
   "reports SEND_STALLED if the lost response to a witness's first Subscribe call blocks the topic",
   async (sim) => {
-    const cluster = await sim.startCluster({ faults: "0.15.1" });
+    const cluster = await sim.startCluster({ generation: "0.15", faults: "0.15.1" });
     await cluster.createTopic(topic, { dispatch: "reliable" });
     const publisher = sim.spawn();
     const { send } = await publisher.connect().createProducer({ topic, dispatch: "reliable" });
