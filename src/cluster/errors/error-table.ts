@@ -125,6 +125,8 @@ const brokerRules: readonly ErrorRule[] = [
   { status: FailedPrecondition, text: /JWT support is not enabled/i, code: "UNAUTHENTICATED" },
   { status: FailedPrecondition, text: /edge nodes ingest MQTT only/i, code: "UNSUPPORTED" },
   { status: PermissionDenied, text: /no binding grants/i, code: "PERMISSION_DENIED" },
+  // The broker could not read the bindings, which says nothing about the caller's permissions.
+  { status: PermissionDenied, text: /authorization check failed/i, code: "UNAVAILABLE", action: "retry-limited" },
   // HTTP 403 comes from a proxy in front of the broker.
   { status: PermissionDenied, httpStatus: 403, code: "PERMISSION_DENIED" },
   { status: OutOfRange, text: /message length too large/i, code: "MESSAGE_TOO_LARGE" },
