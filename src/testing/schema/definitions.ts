@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { readExact } from "../../schema/exact-json.ts";
 import { toCanonicalText } from "../../schema/fingerprint.ts";
 import { loadJsonSchemaLibrary } from "../../schema/json/library.ts";
 import { checkDatum } from "./avro-datum.ts";
@@ -72,7 +73,7 @@ async function parseJsonSchema(text: string): Promise<ParsedDefinition> {
     const value = withErrorPrefix("Invalid JSON data", () => JSON.parse(fromUtf8(payload)) as Json);
     withErrorPrefix("JSON Schema validation failed", () => checkValue?.(value));
   };
-  return { fingerprint: sha256(toCanonicalText("json_schema", text)), json, check };
+  return { fingerprint: sha256(toCanonicalText("json_schema", text)), json: readExact(text) as Json, check };
 }
 
 async function loadValidatorLibrary() {

@@ -1,7 +1,8 @@
 import { isObject } from "../../lib/json.ts";
 import { resolvePointer } from "../../lib/json-pointer.ts";
+import { writeExact } from "../../schema/exact-json.ts";
 import type { Side } from "./compatibility.ts";
-import { compareUtf8, type Json, type JsonObject, toCanonicalJson } from "./json.ts";
+import { compareUtf8, type Json, type JsonObject } from "./json.ts";
 
 // Real brokers understand only some keywords, and reject any change to the text of the others, such as `anyOf`. They
 // accept some breaking changes: they ignore the siblings of a `$ref`, a `$ref` to another `$ref`, and a `$ref` under a
@@ -29,7 +30,10 @@ interface Names {
   readonly reader: string;
 }
 
-/** Returns the reasons why real brokers think that the reader's schema rejects some of the writer's documents. */
+/**
+ * Returns the reasons why real brokers think that the reader's schema rejects some of the writer's documents. Both
+ * schemas come from `readExact`, because brokers distinguish `1.0` from `1`.
+ */
 export function findJsonIncompatibilities(writerSide: Side, readerSide: Side): Incompatibility[] {
   const names: Names = { writer: `the ${writerSide.name} schema`, reader: `the ${readerSide.name} schema` };
   const found: Incompatibility[] = [];
@@ -154,7 +158,7 @@ function checkTypes(writer: JsonObject, reader: JsonObject, names: Names): strin
 }
 
 function checkValues(writer: JsonObject, reader: JsonObject, names: Names): string[] {
-  const [written, read] = [writer, reader].map((schema) => valuesOf(schema)?.map(toCanonicalJson));
+  const [written, read] = [writer, reader].map((schema) => valuesOf(schema)?.map(writeExact));
   if (!read) {
     return [];
   }
@@ -170,11 +174,11 @@ function checkValues(writer: JsonObject, reader: JsonObject, names: Names): stri
 function checkConstraints(writer: JsonObject, reader: JsonObject, names: Names): string[] {
   const problems: string[] = [];
   for (const keyword of [...lowerBounds, ...upperBounds]) {
-    const [written, read] = [writer[keyword], reader[keyword]];
-    if (typeof read !== "number") {
+    const [written, read] = [numberOf(writer[keyword]), numberOf(reader[keyword])];
+    if (read === undefined) {
       continue;
     }
-    if (typeof written !== "number") {
+    if (written === undefined) {
       problems.push(`'${keyword}' ${read} added by ${names.reader}`);
     } else if (lowerBounds.includes(keyword) ? written < read : written > read) {
       const [from, to] = [names.writer, names.reader].map((name) => name.replace("the ", ""));
@@ -184,7 +188,7 @@ function checkConstraints(writer: JsonObject, reader: JsonObject, names: Names):
   for (const keyword of fixedConstraints) {
     const read = reader[keyword];
     if (read !== undefined && !isEqual(writer[keyword], read)) {
-      problems.push(`'${keyword}' ${toCanonicalJson(read)} in ${names.reader} is not guaranteed by ${names.writer}`);
+      problems.push(`'${keyword}' ${writeExact(read)} in ${names.reader} is not guaranteed by ${names.writer}`);
     }
   }
   return problems;
@@ -220,7 +224,15 @@ function typeOf(value: Json): string {
   if (value === null || Array.isArray(value)) {
     return value === null ? "null" : "array";
   }
-  return Number.isInteger(value) ? "integer" : typeof value;
+  if (numberOf(value) === undefined) {
+    return typeof value;
+  }
+  return /^-?\d+$/.test(writeExact(value)) ? "integer" : "number";
+}
+
+function numberOf(value: Json | undefined): number | undefined {
+  const text = writeExact(value ?? null);
+  return /^-?\d/.test(text) ? Number(text) : undefined;
 }
 
 function valuesOf({ enum: values, const: value }: JsonObject): Json[] | undefined {
@@ -232,7 +244,7 @@ function describeUnsupportedChange(construct: string): string {
 }
 
 function isEqual(a: Json | undefined, b: Json | undefined): boolean {
-  return a === undefined || b === undefined ? a === b : toCanonicalJson(a) === toCanonicalJson(b);
+  return a === undefined || b === undefined ? a === b : writeExact(a) === writeExact(b);
 }
 
 const asObject = (value: Json | undefined): JsonObject => (isObject(value) ? value : {});

@@ -1,14 +1,9 @@
-import { deflateRawSync } from "node:zlib";
 import { Code } from "@connectrpc/connect";
-import avsc from "avsc";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openReader } from "../../../src/entries/testing.ts";
-import { createAvroValidator } from "../../../src/testing/schema/avro.ts";
-import type { Json } from "../../../src/testing/schema/json.ts";
 import { type Fixture, failure, integer, object, record, type Send, startFixture, text } from "./registry.ts";
 
-// The rejected payloads and the error prefixes match a real Danube 0.15.1. The rest of each error message comes from
-// JSON.parse, avsc or @cfworker/json-schema.
+// The results and messages are those of a real Danube 0.23.0, except for the details of errors in UTF-8 and JSON.
 
 let fixture: Fixture;
 let count = 0;
@@ -20,6 +15,7 @@ afterAll(() => fixture[Symbol.asyncDispose]());
 
 interface ValidatedTopic {
   topic: string;
+  subject: string;
   schemaId: bigint;
   send(payload: string | Uint8Array, version?: number): Promise<unknown>;
   /** Returns the error message for a rejected payload, without the common prefix. */
@@ -27,21 +23,27 @@ interface ValidatedTopic {
 }
 
 /** Creates a topic with payload validation enabled. */
-async function checked(type: string, definition: unknown, validationPolicy = "enforce"): Promise<ValidatedTopic> {
+async function checked(type: string, definition: unknown): Promise<ValidatedTopic> {
   const [topic, subject] = [`/default/topic-${count}`, `subject-${count++}`];
   const { schemaId } = await fixture.register(subject, type, definition);
   const publish: Send = await fixture.produce(topic);
-  const settings = { topicName: topic, schemaSubject: subject, validationPolicy, enablePayloadValidation: true };
+  const settings = {
+    topicName: topic,
+    schemaSubject: subject,
+    validationPolicy: "enforce",
+    enablePayloadValidation: true,
+  };
   await fixture.registry.configureTopicSchema(settings);
   const send = (payload: string | Uint8Array, version = 1) => publish(payload, schemaId, version);
   return {
     topic,
+    subject,
     schemaId,
     send,
     async rejectionOf(payload, version) {
       const [code, reason] = await failure(send(payload, version));
-      const prefix = "Unable to publish the message: ";
-      expect([code, reason.slice(0, prefix.length)]).toEqual([Code.PermissionDenied, prefix]);
+      const prefix = "schema validation failed: ";
+      expect([code, reason.slice(0, prefix.length)]).toEqual([Code.InvalidArgument, prefix]);
       return reason.slice(prefix.length);
     },
   };
@@ -60,28 +62,41 @@ test("string: requires valid UTF-8", async () => {
     [0x61, 0xe2, 0x82],
     [0xed, 0xa0, 0x80],
   ]) {
-    expect(await rejectionOf(new Uint8Array(bytes))).toMatch(/^Payload validation failed: Invalid UTF-8 string: /);
+    expect(await rejectionOf(new Uint8Array(bytes))).toMatch(/^invalid UTF-8 string: /);
   }
 });
 
-test("number: requires a payload of 4 or 8 bytes", async () => {
-  const { send, rejectionOf } = await checked("number", "");
-  await send(new Uint8Array(4));
-  await send(new Uint8Array(8));
-  const reason = "Payload validation failed: Invalid number: expected 4 or 8 bytes, got ";
-  expect(await rejectionOf("")).toBe(`${reason}0`);
-  expect(await rejectionOf("12345")).toBe(`${reason}5`);
+describe("number", () => {
+  test.each(["42", "-0", "+1", ".5", "5.", "007", "1e+21", "1E5", "1e-400"])("accepts %j", async (payload) => {
+    await (await checked("number", "")).send(payload);
+  });
+
+  test.each([
+    ...["", " 1", "1\n"].map((payload) => [payload, ": empty or surrounded by whitespace"]),
+    ...[".", "1e", "0x10", "21,5", "1_0", "\0\0\0\0"].map((payload) => [payload, ""]),
+    ...["NaN", "-inf", "Infinity", "1e400"].map((payload) => [payload, ": must be finite"]),
+  ])("rejects %j", async (payload, reason) => {
+    const { rejectionOf } = await checked("number", "");
+    expect(await rejectionOf(payload)).toBe(`invalid number '${payload}'${reason}`);
+  });
 });
 
-test("validates later messages against the schema version that the first message used", async () => {
-  const { send, rejectionOf } = await checked("json", object({ name: text }, ["name"]));
-  const reason = /^Schema version not found: subject-\d+\/9 - Schema version 9 not found for subject: subject-\d+$/;
-  expect(await rejectionOf('{"name":"x"}', 9)).toMatch(reason);
-  expect(await rejectionOf('{"name":"x"}', 1)).toMatch(reason);
-  const other = await checked("json", object({ name: text }, ["name"]));
-  await other.send('{"name":"x"}', 1);
-  await other.send('{"name":"x"}', 9);
-  expect(await send("{}").catch(() => "refused")).toBe("refused");
+test("validates each message against its own version, even a soft-deleted one", async () => {
+  const { subject, send, rejectionOf } = await checked("avro", '"float"');
+  await fixture.register(subject, "avro", '"double"');
+  await fixture.registry.deleteSchemaVersion({ subject, version: 1 });
+  await send("1234", 1);
+  await send("12345678", 2);
+  expect(await rejectionOf("12345678", 1)).toBe("invalid Avro datum: 4 trailing bytes after the record");
+});
+
+test("keeps validating with a permanently deleted version, even if its number is reused", async () => {
+  const { subject, send, rejectionOf } = await checked("avro", '"int"');
+  await fixture.register(subject, "avro", '"float"');
+  await send("1234", 2);
+  await fixture.registry.deleteSchemaVersion({ subject, version: 2, permanent: true });
+  expect(await fixture.register(subject, "avro", '"double"')).toMatchObject({ version: 2 });
+  expect(await rejectionOf("12345678", 2)).toBe("invalid Avro datum: 4 trailing bytes after the record");
 });
 
 describe("json", () => {
@@ -107,7 +122,7 @@ describe("json", () => {
   test.each(['{"name":"x"}', ' {"name":"x","age":1.0,"email":"formats are remarks"} '])(
     "accepts %s",
     async (payload) => {
-      const { send } = await checked("json", rules);
+      const { send } = await checked("json_schema", rules);
       await send(payload);
     },
   );
@@ -132,160 +147,75 @@ describe("json", () => {
     ['{"name":"x","strict":{"z":1,"y":2}}', "#/strict/z"],
     ['{"age":"x"}', "#"],
   ])("rejects %s", async (payload, path) => {
-    const { rejectionOf } = await checked("json", rules);
+    const { rejectionOf } = await checked("json_schema", rules);
     const prefix = path === undefined ? "Invalid JSON data: " : `JSON Schema validation failed: ${path}: `;
-    expect(await rejectionOf(payload)).toContain(`Payload validation failed: ${prefix}`);
+    expect(await rejectionOf(payload)).toContain(prefix);
   });
 
   // A real broker validates the payload.
   test("reports a pattern that JavaScript cannot express", async () => {
-    const { rejectionOf } = await checked("json", { pattern: "a++" });
+    const { rejectionOf } = await checked("json_schema", { pattern: "a++" });
     expect(await rejectionOf('"a"')).toContain("the embedded broker cannot validate payloads of this schema");
   });
 
   test('validates the "format" keyword in older JSON Schema drafts', async () => {
     const $schema = "http://json-schema.org/draft-07/schema#";
-    const { send, rejectionOf } = await checked("json", { $schema, format: "email" });
+    const { send, rejectionOf } = await checked("json_schema", { $schema, format: "email" });
     await send('"a@b.c"');
-    expect(await rejectionOf('"x"')).toMatch(/^Payload validation failed: JSON Schema validation failed: /);
+    expect(await rejectionOf('"x"')).toMatch(/^JSON Schema validation failed: /);
   });
 });
 
 describe("avro", () => {
-  const writer = record([{ name: "a", type: "string" }]);
-  const reader = record([
-    { name: "a", type: "string" },
-    { name: "b", type: "long", default: 0 },
-  ]);
-  const datum = avsc.Type.forSchema(writer as never).toBuffer({ a: "hello" });
-  const reason = /^Payload validation failed: Avro validation failed: /;
-  const long = (value: number) => avsc.Type.forSchema("long").toBuffer(value);
+  const fields = (...types: unknown[]) => record(types.map((type, i) => ({ name: `f${i}`, type })));
+  const ints = { type: "array", items: "int" };
+  const flags = { type: "map", values: "boolean" };
+  const status = { type: "enum", name: "Status", symbols: ["A", "B"] };
+  const uuid = { type: "string", logicalType: "uuid" };
+  const end = "failed to fill whole buffer";
 
-  function file(schema: unknown, data: Buffer | undefined, { codec = "null", marker = 7, count = 1 } = {}): Uint8Array {
-    const metadata = { "avro.schema": Buffer.from(JSON.stringify(schema)), "avro.codec": Buffer.from(codec) };
-    const header = avsc.Type.forSchema({ type: "map", values: "bytes" }).toBuffer(metadata);
-    const block = data ? [long(count), long(data.length), data, Buffer.alloc(16, marker)] : [];
-    return Buffer.concat([Buffer.from("Obj\x01", "latin1"), header, Buffer.alloc(16, 7), ...block]);
-  }
-
-  test("accepts object container files", async () => {
-    const { send } = await checked("avro", reader);
-    await send(file(writer, datum));
-    await send(file(writer, deflateRawSync(datum), { codec: "deflate" }));
-    const fullSchema = { type: "record", name: "User", fields: reader["fields"] };
-    // A long beyond the safe integer range.
-    const big = Buffer.from([2, 0x78, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1]);
-    await send(file(fullSchema, big));
-    // The writer's record name is ignored.
-    await send(file({ ...writer, name: "Other" }, datum));
-    // Only the first of several records is validated.
-    await send(file(writer, Buffer.concat([datum, Buffer.from([0xff])]), { count: 2 }));
+  test.each<[type: unknown, hex: string]>([
+    [fields("null", "boolean", "float", "bytes", "string"), "01 00000000 02ff 0261"],
+    [fields("long"), "ffffffffffffffffff01"],
+    [fields(status, "Status"), "00 02"],
+    [fields(["null", "User"]), "02 02 00"],
+    [fields({ type: "fixed", name: "F", size: 2 }), "0102"],
+    [fields({ type: "bytes", logicalType: "decimal", precision: 9 }), "0201"],
+    [uuid, `48${Buffer.from("123e4567-e89b-12d3-a456-426614174000").toString("hex")}`],
+    [ints, "04 0204 01 02 06 00"],
+    [{ type: "array", items: "null" }, "d00f 00"],
+    [flags, "02 0261 01 00"],
+    // These datums are truncated.
+    [fields("int", "boolean"), "02"],
+    [fields("int", ["int", "null"]), "02"],
+    [fields("string"), "0a61"],
+  ])("accepts for %j the bytes %s", async (type, hex) => {
+    await (await checked("avro", type)).send(Buffer.from(hex.replaceAll(" ", ""), "hex"));
   });
 
-  test("accepts a different writer schema if the value matches the registered schema", async () => {
-    const { send, rejectionOf } = await checked("avro", record([{ name: "a", type: "string" }]));
-    const wider = record([{ name: "a", type: ["null", "string"] }]);
-    await send(file(wider, Buffer.concat([Buffer.from([2]), datum])));
-    expect(await rejectionOf(file(wider, Buffer.from([0])))).toMatch(reason);
-    const numbers = await checked("avro", record([{ name: "a", type: "double" }]));
-    await numbers.send(file(record([{ name: "a", type: "long" }]), long(3)));
-    await numbers.send(file(record([{ name: "a", type: "int" }]), long(3)));
+  test.each<[type: unknown, hex: string, reason: string]>([
+    [fields("int"), "4f626a01", "3 trailing bytes after the record"],
+    [fields("int"), "", `Failed to read bytes for decoding variable length integer: ${end}`],
+    [
+      fields("int"),
+      "8080808010",
+      "Decoded integer out of range for i32: 2147483648: out of range integral type conversion attempted",
+    ],
+    [fields("long"), "ffffffffffffffffffff01", "Overflow when decoding integer value"],
+    [fields("double"), "00000000", `Failed to read double: ${end}`],
+    [fields("boolean"), "02", "Invalid u8 for bool: 2"],
+    [fields("bytes"), "0a61", `Failed to read bytes: ${end}`],
+    [fields("bytes"), "01", "Cannot convert i64 to usize: -1"],
+    [fields("bytes"), "8280808004", "Unable to allocate 536870913 bytes (maximum allowed: 536870912)"],
+    [fields("string"), "02ff", "Invalid utf-8 string"],
+    [fields(["null", "int"]), "04", "Union index 2 out of bounds: 2"],
+    [status, "04", "Enum value index 2 is out of bounds 2"],
+    [uuid, "0261", "Failed to convert &str to UUID"],
+    [flags, "020a61", "Map key is not a string; key type is Null"],
+  ])("rejects for %j the bytes %s", async (type, hex, reason) => {
+    const { rejectionOf } = await checked("avro", type);
+    expect(await rejectionOf(Buffer.from(hex, "hex"))).toContain(`invalid Avro datum: ${reason}`);
   });
-
-  const decimal = { type: "bytes", logicalType: "decimal", precision: 9 };
-  const status = { type: "enum", name: "shop.Status", symbols: ["A"] };
-
-  test.each<[written: unknown, value: unknown, registered: unknown, isAccepted: boolean]>([
-    ["bytes", Buffer.from("a"), "string", true],
-    ["bytes", Buffer.from([0xff]), "string", false],
-    ["string", "a", "bytes", true],
-    ["int", 1, ["int", "long"], true],
-    ["double", 1, "int", false],
-    [["null", status], "A", status, true],
-    [status, "A", "string", false],
-    ["string", "a", { type: "string", logicalType: "uuid" }, false],
-    [{ type: "int", logicalType: "date" }, 1, "int", false],
-    [decimal, Buffer.alloc(4), decimal, true],
-    [decimal, Buffer.alloc(1), decimal, false],
-  ])("converts another version's %j value %j to %j: %s", async (written, value, registered, isAccepted) => {
-    const { send, rejectionOf } = await checked("avro", record([{ name: "a", type: registered }]));
-    const next = record([
-      { name: "a", type: written },
-      { name: "b", type: "int" },
-    ]);
-    const payload = file(next, avsc.Type.forSchema(next as never).toBuffer({ a: value, b: 0 }));
-    await (isAccepted ? send(payload) : expect(rejectionOf(payload)).resolves.toMatch(reason));
-  });
-
-  test("fills a missing field only with a default of the union's first branch", async () => {
-    const withUnion = (type: string[]) => checked("avro", record([{ name: "b", type, default: null }]));
-    await (await withUnion(["null", "string"])).send(file(writer, datum));
-    expect(await (await withUnion(["string", "null"])).rejectionOf(file(writer, datum))).toMatch(reason);
-  });
-
-  test("does not apply the strict conversions of 0.15 to later versions", () => {
-    const price = { name: "a", type: decimal };
-    const payload = file(record([price]), Buffer.from([2, 1]));
-    const registered = record([price, { name: "b", type: ["string", "null"], default: null }]) as Json;
-    expect(() => createAvroValidator(avsc, registered, "0.15")(payload)).toThrow('the field "a"');
-    expect(() => createAvroValidator(avsc, registered, "0.17")(payload)).not.toThrow();
-  });
-
-  test("converts a union branch whose namespace is null", () => {
-    const field = { name: "a", type: ["null", { type: "record", name: "Inner", namespace: null, fields: [] }] };
-    const inShop = (...fields: unknown[]) => ({ type: "record", name: "shop.Order", fields });
-    const payload = file(inShop(field, { name: "b", type: "int" }), Buffer.from([2, 0]));
-    expect(() => createAvroValidator(avsc, inShop(field) as Json, "0.15")(payload)).not.toThrow();
-  });
-
-  test("ignores field names if all field types are equal", async () => {
-    const { send } = await checked("avro", record([{ name: "renamed", type: "string" }]));
-    await send(file(writer, datum));
-  });
-
-  test("accepts a union that the avsc library considers ambiguous", async () => {
-    const numbers = record([{ name: "a", type: ["int", "long", "null"] }]);
-    const { send } = await checked("avro", numbers);
-    await send(file(numbers, Buffer.from([2, 6])));
-  });
-
-  test("accepts a recursive record", async () => {
-    const node = record([{ name: "next", type: ["null", "User"], default: null }]);
-    const { send } = await checked("avro", node);
-    await send(file(node, Buffer.from([2, 2, 0])));
-  });
-
-  test("rejects malformed container files and values that do not match the schema", async () => {
-    const { rejectionOf } = await checked("avro", reader);
-    for (const payload of ['{"a":"x"}', datum, ""]) {
-      expect(await rejectionOf(payload)).toBe(
-        "Payload validation failed: Avro validation failed: wrong magic in header",
-      );
-    }
-    const other = record([{ name: "b", type: "int" }]);
-    for (const payload of [
-      "Obj\x01",
-      file(writer, undefined),
-      file(writer, datum, { codec: "snappy" }),
-      file(writer, datum, { codec: "deflate" }),
-      file(writer, datum, { marker: 8 }),
-      file(writer, datum).slice(0, -18),
-      file(writer, datum.subarray(0, 3)),
-      file({ type: "nope" }, datum),
-      file(other, long(3)),
-      file(record([{ name: "a", type: "string", default: 1 }]), datum),
-    ]) {
-      expect(await rejectionOf(payload)).toMatch(reason);
-    }
-  });
-});
-
-test("protobuf: emulates a broker panic by resetting the stream", async () => {
-  const { send } = await checked("protobuf", "message A {}");
-  const reset = [Code.Canceled, "http/2 stream closed with error code CANCEL (0x8)"];
-  expect(await failure(send("x"))).toEqual(reset);
-  expect(await failure(send("x"))).toEqual(reset);
-  await fixture.register("afterwards", "string");
 });
 
 test("delivers the schema ID and version to readers", async () => {
