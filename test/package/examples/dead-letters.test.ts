@@ -106,7 +106,10 @@ test("a message that two subscriptions have rejected is replayed once for each",
   expect(broker.messages(topic)).toHaveLength(3);
 });
 
-test("a letter whose schema version has been deleted is replayed without it", async () => {
+/** The response for a version that the official CLI has deleted permanently. */
+const removedVersion = { rpc: "GetSchema", code: 5, message: "version 1 of subject 'orders-value' not found" } as const;
+
+test("a letter whose schema version has been removed is replayed without it", async () => {
   const { broker, danube } = await createFixture();
   const schema = json("orders-value");
   const service = await danube.subscribe({
@@ -119,7 +122,7 @@ test("a letter whose schema version has been deleted is replayed without it", as
   await service.run(() => Promise.reject("declined"), { retries: 0, limit: 1 });
   await service.close();
   await danube.schemas.register("orders-value", { type: "json_schema", definition: { title: "next" } });
-  await danube.schemas.delete("orders-value", 1);
+  broker.fault(removedVersion);
   expect(await run(replay, broker.urls)).toEqual([
     expect.stringContaining("without a schema version"),
     expect.anything(),
@@ -128,7 +131,7 @@ test("a letter whose schema version has been deleted is replayed without it", as
   expect(broker.messages(topic)).toHaveLength(2);
 });
 
-test("an Avro letter whose schema version has been deleted is kept", async () => {
+test("an Avro letter whose schema version has been removed is kept", async () => {
   const { broker, danube } = await createFixture();
   const record = (...names: string[]) => ({
     type: "record",
@@ -142,8 +145,8 @@ test("an Avro letter whose schema version has been deleted is kept", async () =>
   await service.run(() => Promise.reject("declined"), { retries: 0, limit: 1 });
   await service.close();
   await danube.schemas.register("orders-value", { type: "avro", definition: record("price", "quantity") });
-  await danube.schemas.delete("orders-value", 1);
   for (let i = 0; i < 2; i++) {
+    broker.fault(removedVersion);
     expect((await run(replay, broker.urls, 1)).join()).toContain("version 1 of orders-value has been deleted");
   }
   expect(broker.messages(topic)).toHaveLength(1);

@@ -92,18 +92,29 @@ scenario.each(paths)("%s: routes by key if the original partition no longer exis
   ]);
 });
 
-scenario.each(paths)("%s: keeps an Avro dead letter whose version has been deleted", async (sim, path) => {
+scenario.each(paths)("%s: keeps the version of a dead letter after its subject has been deleted", async (sim, path) => {
+  const fixture = await start(sim, path);
+  await failOne(fixture, "avro");
+  await fixture.danube.schemas.deleteSubject(subject);
+  await fixture.replay();
+  expect(fixture.cluster.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, 1]);
+});
+
+/** The response for a version that the official CLI has deleted permanently. */
+const removedVersion = { rpc: "GetSchema", code: 5, message: `version 1 of subject '${subject}' not found` } as const;
+
+scenario.each(paths)("%s: keeps an Avro dead letter whose version has been removed", async (sim, path) => {
   const fixture = await start(sim, path);
   await (await failOne(fixture, "avro"))();
-  await fixture.danube.schemas.delete(subject, 1);
+  fixture.cluster.fault(removedVersion);
   await expect(fixture.replay()).rejects.toMatchObject(failure("SCHEMA_NOT_FOUND", /version 1 of orders-value/));
   expect(fixture.cluster.messages(topic)).toHaveLength(1);
 });
 
-scenario.each(paths)("%s: omits a deleted version of another format", async (sim, path) => {
+scenario.each(paths)("%s: omits a removed version of another format", async (sim, path) => {
   const fixture = await start(sim, path);
   await (await failOne(fixture, "json_schema"))();
-  await fixture.danube.schemas.delete(subject, 1);
+  fixture.cluster.fault(removedVersion);
   await fixture.replay();
   expect(fixture.cluster.messages(topic).map(({ schemaVersion }) => schemaVersion)).toEqual([1, undefined]);
 });
