@@ -1,6 +1,6 @@
 import * as rpc from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { checkTopic } from "../cluster/names/topic-name.ts";
+import { parseTopic } from "../cluster/names/topic-name.ts";
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { closedError } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
@@ -125,22 +125,22 @@ export function createSchemas(context: SchemasContext): Schemas {
       );
     },
     async configureTopic(topic, options) {
-      checkTopic(topic);
+      topic = parseTopic(topic);
       checkValidationOptions(options, ["subject"]);
       checkSubject(options.subject);
       await inTime(`set schema of ${topic}`, (signal) => topics.configure(topic, options, signal));
     },
     async validationPolicy(topic, options) {
-      checkTopic(topic);
+      topic = parseTopic(topic);
       checkValidationOptions(options);
       await inTime(`set validation policy of ${topic}`, (signal) => topics.setValidation(topic, options, signal));
     },
     async ofTopic(topic) {
-      checkTopic(topic);
+      topic = parseTopic(topic);
       return inTime(`get schema of ${topic}`, (signal) => topics.schemaOf(topic, signal));
     },
     async topicConfig(topic) {
-      checkTopic(topic);
+      topic = parseTopic(topic);
       return inTime(`get schema settings of ${topic}`, (signal) => topics.config(topic, signal));
     },
   };

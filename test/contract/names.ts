@@ -1,12 +1,15 @@
+import { defineTopic, type Message, replayDeadLetters, type Subscription } from "@danube-messaging/client";
+import { protobuf } from "@danube-messaging/client/protobuf";
 import type { Reader } from "@danube-messaging/client/testing";
+import { MsgIDSchema } from "../../gen/danube/danube_api_pb.ts";
 import { seeded } from "../support/random.ts";
 import { codeOf, equal, ok, rejection } from "./assert.ts";
 import type { Case, CaseContext } from "./fixture.ts";
 import { textsOf } from "./support.ts";
 
 /**
- * Creates the topics in order, publishes to each through every seed, and reads the messages back. The first name is a
- * prefix of the others. In the reverse order, a broker would mistake the others for its partitions and reject it.
+ * Creates the topics in order, publishes to each through every seed, and reads the messages back. Without `exactNames`,
+ * a name that is a prefix of others must come first, or a broker mistakes the others for its partitions and rejects it.
  */
 async function checkFamily(
   context: CaseContext,
@@ -60,7 +63,22 @@ async function oneOwnerEach({ findOwners }: CaseContext, topics: readonly string
   }
 }
 
-/** Topics with a common prefix, which brokers confuse in owner lookups. */
+/** Returns the next `count` messages, which are acknowledged. */
+async function take(subscription: Subscription, count: number): Promise<Message[]> {
+  const messages: Message[] = [];
+  for await (const message of subscription.messages({ limit: count, forMs: 30_000 })) {
+    messages.push(message);
+  }
+  return messages;
+}
+
+/** The other spellings of a topic name in the namespace `default`. */
+function spellingsOf(topic: string): [bare: string, ...others: string[]] {
+  const bare = topic.slice("/default/".length);
+  return [bare, `/${bare}`, `default/${bare}`, ` ${topic}\r\n`];
+}
+
+/** The names that brokers accept, and topics whose names resemble each other. */
 export const nameCases: Case[] = [
   {
     name: "topics with a common name prefix receive only their own messages",
@@ -138,15 +156,142 @@ export const nameCases: Case[] = [
     },
   },
   {
-    name: "fails with TOPIC_CONFLICT if the name of a new topic is a prefix of an existing topic's name",
-    needs: ["layoutCheck"],
-    async run({ connect, topic }) {
+    name: "creates a topic whose name is a prefix of an existing topic's name",
+    needs: ["exactNames"],
+    run: (context) =>
+      checkFamily(context, ["spare-part-orders", "spare-part-0-dlq", "spare-part", "spare"].map(context.topic)),
+  },
+  ...[undefined, 2].map(
+    (partitions): Case => ({
+      name: `creates, uses and deletes ${partitions ? "partitioned" : "plain"} topics with "-part-" or non-ASCII letters in their names`,
+      needs: ["exactNames"],
+      needsAdmin: true,
+      async run(context) {
+        const [danube, admin] = [context.connect(), context.admin()];
+        const names = ["spare-part-orders", "a-part-1-b", "a-part-", "größe-漢𠮷"].map(context.topic);
+        const check = async (topic: string) => {
+          const producer = await danube.createProducer({ topic, partitions, dispatch: "reliable" });
+          const subscription = await context.connect().subscribe({ topic, subscription: "s" });
+          await Promise.all([producer.send("a"), producer.send("b")]);
+          const received = (await take(subscription, 2)).map((message) => `${message.topic} ${message.text()}`);
+          equal(received.sort(), [`${topic} a`, `${topic} b`]);
+          await Promise.all([producer.close(), subscription.close()]);
+          equal(await admin.subscriptions.list(topic), ["s"]);
+          equal(await admin.topics.delete(topic), true);
+          equal(await codeOf(admin.topics.describe(topic)), "TOPIC_NOT_FOUND");
+        };
+        await Promise.all(names.map(check));
+      },
+    }),
+  ),
+  {
+    name: "treats every spelling of a topic name as one topic",
+    needs: ["exactNames"],
+    async run({ connect, topic: topicOf }) {
       const danube = connect();
-      await danube.createProducer({ topic: topic("conflict-long") });
-      const rejected = danube.createProducer({ topic: topic("conflict") });
-      equal(await codeOf(rejected), "TOPIC_CONFLICT");
-      const { message } = await rejection(rejected);
-      ok(message.includes("or another name"), `the hint in: ${message}`);
+      const topic = topicOf("spelling");
+      const spellings = spellingsOf(topic);
+      const [bare] = spellings;
+      await danube.createProducer({ topic: bare, partitions: 2, dispatch: "reliable" });
+      const subscription = await danube.subscribe({ topic: bare, subscription: "s" });
+      for (const spelling of spellings) {
+        const producer = await danube.createProducer({ topic: spelling });
+        equal([producer.topic, producer.partitions], [topic, 2]);
+        await producer.send(spelling);
+      }
+      const messages = await take(subscription, spellings.length);
+      equal(messages.map((message) => message.text()).sort(), [...spellings].sort());
+      equal([...new Set([subscription.topic, ...messages.map((message) => message.topic)])], [topic]);
+      equal(await codeOf(danube.createProducer({ topic, access: "exclusive" })), "EXCLUSIVE_PRODUCER");
+      const sameTopic = await rejection(danube.subscribe({ topic, subscription: "t", deadLetter: bare }));
+      ok(sameTopic.message.includes("must be different"), sameTopic.message);
+    },
+  },
+  {
+    name: "accepts short topic names in the admin API and the registry",
+    needs: ["exactNames"],
+    needsAdmin: true,
+    async run(context) {
+      const [{ schemas }, { topics, subscriptions }] = [context.connect(), context.admin()];
+      const [topic, subject] = [context.topic("short"), context.subject()];
+      const [bare] = spellingsOf(topic);
+      await topics.create(bare, { dispatch: "reliable", partitions: 2 });
+      await context.connect().subscribe({ topic, subscription: "s" });
+      await schemas.register(subject, { type: "string" });
+      await schemas.configureTopic(bare, { subject, policy: "warn" });
+      for (const spelling of spellingsOf(topic)) {
+        equal((await topics.describe(spelling)).topic, topic);
+        equal(await subscriptions.list(spelling), ["s"]);
+        equal((await schemas.ofTopic(spelling))?.subject, subject);
+      }
+      equal(await subscriptions.list(`${bare}-part-1`), ["s"]);
+      equal(await topics.delete(bare), true);
+    },
+  },
+  {
+    name: "replies to a reply topic whose name has no namespace",
+    needs: ["exactNames"],
+    async run({ connect, topic: topicOf, read }) {
+      const danube = connect();
+      const [topic, replyTopic] = [topicOf("quotes"), topicOf("answers")];
+      const { send } = await danube.createProducer({ topic, dispatch: "reliable" });
+      await danube.createProducer({ topic: replyTopic, dispatch: "reliable" });
+      const [service, replies] = [await danube.subscribe({ topic, subscription: "s" }), await read(replyTopic)];
+      for (const name of [replyTopic, topic]) {
+        await send("price?", { attributes: { "x-danube-reply-to": spellingsOf(name)[0] } });
+      }
+      const [request, circular] = (await take(service, 2)) as [Message, Message];
+      await request.reply("3 EUR");
+      equal(textsOf(await replies.take(1)), ["3 EUR"]);
+      equal(await codeOf(circular.reply("3 EUR")), "TOPIC_CONFLICT");
+    },
+  },
+  {
+    name: "requests, dead-letters and replays Protobuf messages with short topic names",
+    needs: ["exactNames"],
+    async run({ connect, topic: topicOf, subject }) {
+      const danube = connect();
+      const [topic, deadLetter] = [topicOf("a-part-b"), topicOf("a-part-b-dead")];
+      const [[bare], [bareDeadLetter]] = [spellingsOf(topic), spellingsOf(deadLetter)];
+      const schema = protobuf(subject(), MsgIDSchema);
+      const subscriptions = [{ name: "s", deadLetter: bareDeadLetter }] as const;
+      const { producer, consumers } = defineTopic({ topic: bare, partitions: 2, schema, subscriptions });
+      equal([producer.topic, consumers.s.deadLetter], [topic, deadLetter]);
+      const service = await danube.subscribe({ ...consumers.s, deadLetter: bareDeadLetter });
+      await (await danube.createProducer(producer)).send({ topicName: "poison" });
+      await service.run(() => Promise.reject(new Error("poison")), { limit: 1, retries: 0 });
+      equal((await replayDeadLetters(danube, bareDeadLetter)).replayed, 1);
+
+      const requester = await danube.createRequester({ topic: bare, schema, replyTopic: `${bare}-answers` });
+      const handled: string[] = [];
+      const running = service.run(
+        async ({ payload: { topicName }, reply }) => {
+          handled.push(topicName);
+          await (topicName === "question" && reply("answer"));
+        },
+        { limit: 2 },
+      );
+      equal((await requester.request({ topicName: "question" })).text(), "answer");
+      await running;
+      equal(handled.sort(), ["poison", "question"]);
+    },
+  },
+  {
+    name: "supports any characters in the names of subscriptions, consumers and producers",
+    needs: ["exactNames"],
+    async run({ connect, topic: topicOf }) {
+      const danube = connect();
+      const topic = topicOf("free-names");
+      const names = ["team/billing", "größe 漢 😀", "a-part-0", "..", '%2F"#?:*'];
+      const { send } = await danube.createProducer({ topic, name: names.join(), dispatch: "reliable" });
+      const subscriptions = await Promise.all(
+        names.map((name) => danube.subscribe({ topic, subscription: name, name })),
+      );
+      await send("hello");
+      for (const subscription of subscriptions) {
+        const received = (await take(subscription, 1)).map((message) => [message.producer, message.text()]);
+        equal(received, [[names.join(), "hello"]], subscription.subscription);
+      }
     },
   },
 ];

@@ -2,7 +2,7 @@ import { topicPartitions } from "../../../gen/danube/danube_api_wire.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import type { BrokerClient } from "../connections/broker-client.ts";
 import { directTarget } from "../connections/connection-pool.ts";
-import { partitionName } from "../names/topic-name.ts";
+import { partitionIndexOf, partitionName, withoutPartition } from "../names/topic-name.ts";
 import type { Seeds } from "../routing/seed-selector.ts";
 
 /** A topic's partition layout: missing, non-partitioned or partitioned. */
@@ -55,10 +55,9 @@ export async function listNames(
  * have created a partition such as `-part-4000000000`.
  */
 export function layoutOf(topic: string, names: readonly string[]): TopicLayout {
-  const prefix = `${topic}-part-`;
   const indexes = names
-    .filter((name) => name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length)))
-    .map((name) => Number(name.slice(prefix.length)));
+    .filter((name) => withoutPartition(name) === topic)
+    .flatMap((name) => partitionIndexOf(name) ?? []);
   if (indexes.length > 0) {
     // Use the highest index, because an interrupted creation may leave gaps. Missing partitions are created on first
     // use.
@@ -66,7 +65,7 @@ export function layoutOf(topic: string, names: readonly string[]): TopicLayout {
     if (partitions > maxPartitions) {
       throw new CallFailure(
         "garbled",
-        `partition ${prefix}${partitions - 1} exceeds the limit of ${maxPartitions} partitions per topic`,
+        `partition ${partitionName(topic, partitions - 1)} exceeds the limit of ${maxPartitions} partitions per topic`,
       );
     }
     return { kind: "partitioned", partitions };

@@ -48,6 +48,7 @@ export type Feature =
   | "topicScopedPermissions"
   | "servesAfterRestart"
   | "cursorTimer"
+  | "exactNames"
   | "oldConsumers"
   | "oldRouting";
 
@@ -136,6 +137,8 @@ export const features: Readonly<Record<Feature, VersionRange>> = {
   servesAfterRestart: { from: "0.18" },
   /** Cursors are stored periodically, so the backlog that ExplainConsumerStall reports is up to date. */
   cursorTimer: { from: "0.18" },
+  /** Topic names are compared exactly, and only a suffix of `-part-` and digits marks a partition. */
+  exactNames: { from: "0.23" },
   // The last two differ from Danube 0.23 in several ways, which were changed in various releases from 0.17 on. The
   // embedded broker emulates all of them up to its generation "0.19".
   /**
