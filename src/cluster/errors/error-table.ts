@@ -96,8 +96,9 @@ const transportRules: readonly ErrorRule[] = [
   // A proxy's error may concern only this message, whose retries would then block its partition.
   { calls: sendCalls, kind: "lost", httpStatus: 500, code: "PROTOCOL" },
   { calls: sendCalls, kind: "lost", httpStatus: "any", code: "PROTOCOL", action: "health-check" },
-  // The client has reset the stream because of oversized headers, which a retry would receive again.
-  { calls: sendCalls, kind: "lost", resetCode: enhanceYourCalm, code: "PROTOCOL", hint: "the broker's error may be quoting a large payload that does not match the topic's schema" },
+  // The client has reset the stream because of oversized headers. Only a schema error, which quotes the payload, is that
+  // large.
+  { calls: sendCalls, kind: "lost", resetCode: enhanceYourCalm, code: "SCHEMA_REJECTED", outcome: "rejected", hint: "the broker's error is too large to read, because it quotes a payload that does not match the topic's schema" },
   { kind: "lost", code: "UNAVAILABLE", action: "locate" },
   // The other RST_STREAM codes are transient.
   { kind: "reset", resetCode: inadequateSecurity, code: "PERMISSION_DENIED" },

@@ -69,14 +69,19 @@ export async function sending(context: RowContext, tampers: readonly Tamper[] = 
   return { result: send(text), passes: pass(tampers), sent: { text, arrivals } };
 }
 
-/**
- * Makes the client acknowledge one message. By default, expects the Ack to have no effect, no error to be reported, and
- * the next consumer to receive the message again. With `isDelivered`, expects the Ack to succeed eventually.
- */
+/** What the next consumer in this process receives first, and how many redeliveries it has discarded by then. */
+const afterAck = {
+  failed: { text: "the next one", duplicates: 1 },
+  applied: { text: "the next one", duplicates: 0 },
+  // A redelivery after a confirmed Ack looks like a seek, so it is handled again.
+  ignored: { text: "the message", duplicates: 0 },
+};
+
+/** Makes the client acknowledge one message. Expects no error to be reported, and the Ack to end as `ack` says. */
 export async function acknowledging(
   context: RowContext,
   tampers: readonly Tamper[] = [],
-  isDelivered = false,
+  ack: keyof typeof afterAck = "failed",
 ): Promise<Attempt> {
   const topic = context.topic();
   const { send } = await context.other().createProducer({ topic, dispatch: "reliable" });
@@ -90,9 +95,8 @@ export async function acknowledging(
     await send("the next one");
     const next = await subscribing(context.other(), { topic });
     for await (const message of next.messages({ limit: 1 })) {
-      // This process has handled the first message, so it discards a redelivery.
       const { duplicates } = next.status();
-      if (message.text() !== "the next one" || duplicates !== (isDelivered ? 0 : 1)) {
+      if (message.text() !== afterAck[ack].text || duplicates !== afterAck[ack].duplicates) {
         throw new Error(`the next consumer received "${message.text()}" after ${duplicates} redeliveries`);
       }
     }

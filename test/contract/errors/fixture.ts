@@ -45,7 +45,8 @@ export async function runRow(
   const clients: Danube[] = [];
   const readers: Arrivals[] = [];
   const wire = tapWire();
-  const limitMs = row.recovery === "time" && row.error && !fixture.passes ? callMs : longTimeoutMs;
+  const timesOut = row.recovery === "time" && row.error && !row.isTemporary && !fixture.passes;
+  const limitMs = timesOut ? callMs : longTimeoutMs;
   const id = randomId();
   const options: ConnectOptions = { brokers: fixture.urls, transport, onEvent: () => {}, backoff, ...fixture.options };
   const keep = (danube: Danube): Danube => {

@@ -70,6 +70,8 @@ export interface ErrorRow {
    */
   error?: { code: DanubeErrorCode; outcome?: SendOutcome };
   recovery: Recovery;
+  /** Whether the failure that `provoke` causes ends by itself, so that the call needs time to succeed. */
+  isTemporary?: true;
   /** The setups that `provoke` works in. Default: standalone and cluster. */
   setups?: readonly Setup[];
   /** Triggers the response through the client's API, in some cases by modifying requests in flight. */

@@ -55,7 +55,9 @@ export async function evaluateAttempt(
   const arrived = attempt.sent && (await attempt.sent.arrivals.count(attempt.sent.text, error === undefined));
   const seen = wire.calls(rpc).filter(({ status, message }) => status === row.status && matches(row.message, message));
   const failed = wire.calls(rpc).filter(({ status }) => status !== 0).length;
-  const finding = wire.calls().filter((call) => call.rpc !== "SendMessage" && call.rpc !== rpc).length;
+  // The preparation's lookups are not counted, because their number depends on how fast a cluster assigns a topic.
+  const reactions = seen[0] ? wire.calls().slice(wire.calls().indexOf(seen[0])) : [];
+  const finding = reactions.filter((call) => call.rpc !== "SendMessage" && call.rpc !== rpc).length;
   const { calls = 1 } = attempt;
   // The responses that other RPCs get too come from the checks in front of the subscription.
   const isRefusedAck = rpc === "Ack" && row.rpcs.length > 1 && row.recovery !== "time";

@@ -215,6 +215,15 @@ describe("schema errors that quote the payload", () => {
     },
   );
 
+  test("reports SCHEMA_REJECTED if the error is too large to read, but not if the server has reset the call", () => {
+    const failure = (kind: FailureKind) => withDetails(new CallFailure(kind, "ENHANCE_YOUR_CALM"), { resetCode: 11 });
+    expect(classify("SendMessage", failure("lost"))).toMatchObject({
+      action: "fail",
+      error: { code: "SCHEMA_REJECTED", outcome: "rejected" },
+    });
+    expect(classify("SendMessage", failure("reset")).error).toMatchObject({ code: "UNAVAILABLE", outcome: "unknown" });
+  });
+
   test("retries a schema version that may not have reached the topic's owner", () => {
     const text = "schema validation failed: schema_id 3 version 2 is not registered";
     expect(classify("SendMessage", status(Code.InvalidArgument, text))).toMatchObject({

@@ -9,9 +9,9 @@ import { notServed } from "./send.ts";
 
 type MessageIdPart = NonNullable<AckRequest["msgId"]>;
 
-const ackWithChanges = (change: (request: AckRequest, id: MessageIdPart) => void): Provoke => {
+const ackWithChanges = (change: (request: AckRequest, id: MessageIdPart) => void, ack?: "ignored"): Provoke => {
   const tamper = changed<AckRequest>("Ack", (request) => change(request, request.msgId as MessageIdPart));
-  return (context) => acknowledging(context, [tamper]);
+  return (context) => acknowledging(context, [tamper], ack);
 };
 
 export const ackRows: ErrorRow[] = [
@@ -72,7 +72,7 @@ export const ackRows: ErrorRow[] = [
     status: 0,
     message: "",
     recovery: "none",
-    provoke: ackWithChanges((_, id) => (id.topicOffset += 100n)),
+    provoke: ackWithChanges((_, id) => (id.topicOffset += 100n), "ignored"),
   },
   {
     id: "ack-no-id",
@@ -82,6 +82,6 @@ export const ackRows: ErrorRow[] = [
     message: "missing msg_id",
     recovery: "few",
     provoke: (context) =>
-      acknowledging(context, [once(changed<AckRequest>("Ack", (request) => (request.msgId = undefined)))], true),
+      acknowledging(context, [once(changed<AckRequest>("Ack", (request) => (request.msgId = undefined)))], "applied"),
   },
 ];

@@ -55,6 +55,7 @@ export const createRows: ErrorRow[] = [
     message: "The topic exists but is served by another broker, redo the Lookup request",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
+    isTemporary: true,
     setups: ["cluster"],
     async provoke(context) {
       const topic = context.topic();
@@ -79,6 +80,7 @@ export const createRows: ErrorRow[] = [
     message: "The topic metadata was created, need to redo the lookup to find the correct broker",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
+    isTemporary: true,
     setups: ["cluster"],
     provoke: async (context) => creating(context.connect().createProducer({ topic: context.topic() })),
   },

@@ -38,13 +38,13 @@ export const lookupRows: ErrorRow[] = [
   {
     id: "partitions-unknown",
     rpcs: ["TopicPartitions"],
-    when: "the topic does not exist; the partition list is empty, and `schemas.topicConfig` fails",
+    when: "the topic does not exist; the partition list is empty, and `cancel` fails",
     status: 0,
     message: "",
     error: { code: "TOPIC_NOT_FOUND" },
     recovery: "none",
     provoke: async (context) => ({
-      result: context.connect().schemas.topicConfig(context.topic()),
+      result: context.connect().cancel({ topics: [context.topic()], task: "task" }),
       passes: false,
     }),
   },

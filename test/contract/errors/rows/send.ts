@@ -48,6 +48,7 @@ export const sendRows: ErrorRow[] = [
     message: notServed,
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
+    isTemporary: true,
     provoke: sendWithWrongId((id) => (id.producerId = 99n)),
   },
   {
@@ -58,6 +59,7 @@ export const sendRows: ErrorRow[] = [
     message: "The producer with id … does not exist",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
+    isTemporary: true,
     async provoke(context) {
       const topic = context.topic();
       const { send } = await context.connect().createProducer({ topic, dispatch: "reliable" });
@@ -73,6 +75,7 @@ export const sendRows: ErrorRow[] = [
     message: "The producer with id … is not authorized for topic …",
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
+    isTemporary: true,
     setups: ["standalone"],
     async provoke(context) {
       const other = context.topic("other");
@@ -91,6 +94,7 @@ export const sendRows: ErrorRow[] = [
     message: notServed,
     error: { code: "UNAVAILABLE", outcome: "rejected" },
     recovery: "time",
+    isTemporary: true,
     setups: ["cluster"],
     async provoke(context) {
       const topic = context.topic();

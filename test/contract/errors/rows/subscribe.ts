@@ -57,6 +57,7 @@ export const subscribeRows: ErrorRow[] = [
     message: "The topic exists but is served by another broker, redo the Lookup request",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
+    isTemporary: true,
     setups: ["cluster"],
     async provoke(context) {
       const topic = context.topic();
