@@ -9,6 +9,7 @@ const endOfInput = "failed to fill whole buffer";
  * because they read a boolean, a string or a union that the payload does not complete as null.
  */
 export function checkDatum(root: AvroType, payload: Uint8Array): void {
+  checkNames(root, new Set());
   let offset = 0;
 
   /** Returns `undefined`, and moves to the end, if the payload is too short. */
@@ -45,7 +46,7 @@ export function checkDatum(root: AvroType, payload: Uint8Array): void {
     const value = readLong();
     return value === BigInt.asIntN(32, value)
       ? value
-      : fail(`Decoded integer out of range for i32: ${value}: out of range integral type conversion attempted`);
+      : fail(`Decoded integer out of range for i32: ${value}: number too large to fit in target type`);
   }
 
   function readBytes(): Uint8Array {
@@ -87,10 +88,23 @@ export function checkDatum(root: AvroType, payload: Uint8Array): void {
     }
   }
 
+  /** The bytes hold the unscaled value and the scale. */
+  function readBigDecimal(): void {
+    const { length } = readBytes();
+    const end = offset;
+    offset -= length;
+    readBytes();
+    readLong();
+    if (offset > end) {
+      fail("Unreadable big decimal scale");
+    }
+    offset = end;
+  }
+
   function read(type: AvroType): unknown {
     const { base, kind, children, attributes, target } = type;
     const element = children[0] as AvroType;
-    switch (kind === "uuid" || kind === "duration" ? kind : base) {
+    switch (["uuid", "duration", "big-decimal"].includes(kind) ? kind : base) {
       case "boolean": {
         const byte = take(1)?.[0] ?? 0;
         return byte > 1 && fail(`Invalid u8 for bool: ${byte}`);
@@ -113,6 +127,8 @@ export function checkDatum(root: AvroType, payload: Uint8Array): void {
         return takeString();
       case "uuid":
         return readUuid();
+      case "big-decimal":
+        return readBigDecimal();
       case "enum": {
         const [index, { length }] = [toIndex(readInt(), "i32"), attributes["symbols"] as string[]];
         return index >= length && fail(`Enum value index ${index} is out of bounds ${length}`);
@@ -133,6 +149,26 @@ export function checkDatum(root: AvroType, payload: Uint8Array): void {
   read(root);
   if (offset < payload.length) {
     fail(`${payload.length - offset} trailing bytes after the record`);
+  }
+}
+
+/**
+ * Real brokers resolve names more strictly when they decode than when they register. They reject every payload of a
+ * schema that defines a name twice, or that refers to a type by its alias, or to a fixed type with a logical type.
+ */
+function checkNames({ base, kind, name, children }: AvroType, defined: Set<string>): void {
+  if (name !== undefined && base === "reference") {
+    if (!defined.has(name)) {
+      fail(`Unresolved schema reference: ${name}`);
+    }
+  } else if (name !== undefined && kind === base) {
+    if (defined.has(name)) {
+      fail(`Two named schema defined for same fullname: ${name}.`);
+    }
+    defined.add(name);
+  }
+  for (const child of children) {
+    checkNames(child, defined);
   }
 }
 

@@ -70,7 +70,7 @@ export function toAvroType(root: Json): AvroType {
       // Real brokers look for a name with a leading dot in the enclosing namespace.
       const target = typesByName.get(name) ?? typesByName.get(qualify(name, namespace));
       if (!target) {
-        throw new Error(`undefined type name: ${name}`);
+        throw new Error(`Unknown primitive type: ${name}`);
       }
       return { base: "reference", kind: "reference", name, target, attributes, children: [] };
     }
@@ -92,7 +92,7 @@ export function toAvroType(root: Json): AvroType {
         type: convert(field["type"] === "record" ? "record" : field, innerNamespace),
         fallback: field["default"],
       }));
-    checkDistinct(fields.map((field) => field.name));
+    checkFieldNames(fields);
     const type = { base, kind: base, name, attributes, fields, children: fields.map((field) => field.type) };
     return type;
   }
@@ -128,6 +128,19 @@ function checkName(name: Json | undefined): string {
 function checkDistinct(names: readonly string[]): void {
   if (new Set(names).size < names.length) {
     throw new Error(`duplicate name: ${names.find((name, i) => names.indexOf(name) < i)}`);
+  }
+}
+
+/** An alias reserves its name only for the fields that follow. */
+function checkFieldNames(fields: readonly AvroField[]): void {
+  const taken = new Set<Json>();
+  for (const { name, aliases } of fields) {
+    if (taken.has(name)) {
+      throw new Error(`Duplicate field name ${name}`);
+    }
+    for (const own of [name, ...aliases]) {
+      taken.add(own);
+    }
   }
 }
 

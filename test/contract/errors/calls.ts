@@ -30,6 +30,7 @@ export const calls: Record<Rpc, (danube: Danube, prepared: CallFixture) => Promi
   ListVersions: ({ schemas }, { subject }) => schemas.versions(subject),
   CheckCompatibility: ({ schemas }, { subject }) => schemas.check(subject, { type: "string" }),
   DeleteSchemaVersion: ({ schemas }, { subject }) => schemas.delete(subject, 1),
+  DeleteSubject: ({ schemas }, { subject }) => schemas.deleteSubject(subject),
   SetCompatibilityMode: ({ schemas }, { subject }) => schemas.setCompatibility(subject, "full"),
   ConfigureTopicSchema: ({ schemas }, { topic, subject }) => schemas.configureTopic(topic, { subject, policy: "warn" }),
   UpdateTopicValidationPolicy: ({ schemas }, { topic }) => schemas.validationPolicy(topic, { policy: "warn" }),

@@ -14,6 +14,7 @@ export const registryRpcs = [
   "ListVersions",
   "CheckCompatibility",
   "DeleteSchemaVersion",
+  "DeleteSubject",
   "SetCompatibilityMode",
   "ConfigureTopicSchema",
   "UpdateTopicValidationPolicy",

@@ -26,6 +26,7 @@ const draft = (number: number, definition: object): Row => [
   { $schema: `http://json-schema.org/draft-0${number}/schema#`, ...definition },
 ];
 const decimal = { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 };
+const renamed = { name: "a", type: "int", aliases: ["b"] };
 const uuid = { type: "string", logicalType: "uuid" };
 
 test.each<Row>([
@@ -38,6 +39,7 @@ test.each<Row>([
   field({ type: ["string", uuid] }),
   field({ type: { type: "enum", name: "E", symbols: ["valueOf"] } }),
   field({ type: "array", items: "int" }),
+  ["avro", record([{ name: "b", type: "int" }, renamed])],
   field({ type: "double", default: "NaN" }),
   field({ type: { type: "fixed", name: "F", size: 2 }, default: "" }),
   ...patterns(String.raw`[\w.-] [a-z-\d] []a] [^\[\]] [[:alpha:]] \{a} a++ \p{Greek} (?=a)[\b] (?<n>a)\1 [(]`),
@@ -64,6 +66,7 @@ test.each<Row>([
   ["json_schema", { dependentRequired: { a: "b" } }],
   field({ type: ["null", ["int"]] }),
   field({ type: "Missing" }),
+  ["avro", record([renamed, { name: "b", type: "int" }])],
   field({ type: "record", fields: [] }),
   field({ name: "a-b", type: "int" }),
   field({ type: { type: "enum", name: "E", symbols: ["A"], default: "B" } }),

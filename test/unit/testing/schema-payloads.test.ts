@@ -172,6 +172,8 @@ describe("avro", () => {
   const flags = { type: "map", values: "boolean" };
   const status = { type: "enum", name: "Status", symbols: ["A", "B"] };
   const uuid = { type: "string", logicalType: "uuid" };
+  const bigDecimal = { type: "bytes", logicalType: "big-decimal" };
+  const money = { type: "fixed", name: "Money", size: 1, logicalType: "decimal", precision: 2 };
   const end = "failed to fill whole buffer";
 
   test.each<[type: unknown, hex: string]>([
@@ -182,6 +184,7 @@ describe("avro", () => {
     [fields({ type: "fixed", name: "F", size: 2 }), "0102"],
     [fields({ type: "bytes", logicalType: "decimal", precision: 9 }), "0201"],
     [uuid, `48${Buffer.from("123e4567-e89b-12d3-a456-426614174000").toString("hex")}`],
+    [bigDecimal, "06 0201 04"],
     [ints, "04 0204 01 02 06 00"],
     [{ type: "array", items: "null" }, "d00f 00"],
     [flags, "02 0261 01 00"],
@@ -199,7 +202,7 @@ describe("avro", () => {
     [
       fields("int"),
       "8080808010",
-      "Decoded integer out of range for i32: 2147483648: out of range integral type conversion attempted",
+      "Decoded integer out of range for i32: 2147483648: number too large to fit in target type",
     ],
     [fields("long"), "ffffffffffffffffffff01", "Overflow when decoding integer value"],
     [fields("double"), "00000000", `Failed to read double: ${end}`],
@@ -210,8 +213,13 @@ describe("avro", () => {
     [fields("string"), "02ff", "Invalid utf-8 string"],
     [fields(["null", "int"]), "04", "Union index 2 out of bounds: 2"],
     [status, "04", "Enum value index 2 is out of bounds 2"],
-    [uuid, "0261", "Failed to convert &str to UUID"],
     [flags, "020a61", "Map key is not a string; key type is Null"],
+    [uuid, "0261", "Failed to convert &str to UUID"],
+    [fields(bigDecimal, "int"), "04020104", "Unreadable big decimal scale"],
+    // These datums are valid.
+    [fields(money, "Money"), "0102", "Unresolved schema reference: Money"],
+    [fields({ type: "fixed", name: "Id", size: 16, logicalType: "uuid" }), "7e".repeat(16), "Failed to read bytes"],
+    [fields(status, status), "0000", "Two named schema defined for same fullname: Status."],
   ])("rejects for %j the bytes %s", async (type, hex, reason) => {
     const { rejectionOf } = await checked("avro", type);
     expect(await rejectionOf(Buffer.from(hex, "hex"))).toContain(`invalid Avro datum: ${reason}`);

@@ -4,9 +4,9 @@ import type { RegisterSchemaRequest } from "../../../../gen/danube_schema/schema
 import { prepareCall } from "../calls.ts";
 import type { ErrorRow, Provoke, Rpc } from "../row.ts";
 import { changed } from "../wire.ts";
-import { incompatible, json, rejected, transient } from "./shared.ts";
+import { incompatible, json, otherDetails, rejected, unsupported } from "./shared.ts";
 
-// RegisterSchema. Every failure inside the registry is INTERNAL "Failed to …: …".
+// Rejected definitions.
 
 const registering = (options: RegisterOptions, before?: RegisterOptions): Provoke => {
   return async (context) => {
@@ -18,6 +18,10 @@ const registering = (options: RegisterOptions, before?: RegisterOptions): Provok
   };
 };
 
+const modifying = (change: (request: RegisterSchemaRequest) => void): Provoke => {
+  return (context, rpc) => prepareCall(context, rpc, [changed(rpc, change)]);
+};
+
 const register: readonly Rpc[] = ["RegisterSchema"];
 
 export const registerRows: ErrorRow[] = [
@@ -25,42 +29,64 @@ export const registerRows: ErrorRow[] = [
     id: "register-incompatible",
     rpcs: register,
     when: "the new version is incompatible with the latest version",
-    status: Code.Internal,
-    message: "Failed to register schema: Schema is not compatible with subject '…' (mode: Backward): …",
+    status: Code.FailedPrecondition,
+    message: "schema is not backward compatible with subject '…': backward incompatible at /: …",
     ...incompatible,
-    provoke: registering(
-      json('{"properties":{"a":{"type":"number"}}}'),
-      json('{"properties":{"a":{"type":"string"}}}'),
-    ),
+    provoke: registering(json('{"type":"number"}'), json('{"type":"string"}')),
   },
   {
     id: "register-other-type",
     rpcs: register,
     when: "the new version has a different schema type",
-    status: Code.Internal,
-    message:
-      "Failed to register schema: Schema is not compatible with subject '…' (mode: Backward): Schema types must match …",
+    status: Code.FailedPrecondition,
+    message: "subject '…' holds json_schema schemas; a string schema cannot be added",
     ...incompatible,
     provoke: registering({ type: "string" }, json("{}")),
+  },
+  {
+    id: "register-subject",
+    rpcs: register,
+    when: "the subject's name is invalid (`register` normally throws a TypeError first)",
+    status: Code.InvalidArgument,
+    message: "invalid subject 'a/b': must not contain '/' or '..'",
+    ...rejected,
+    provoke: modifying((request) => (request.subject = "a/b")),
   },
   {
     id: "register-type",
     rpcs: ["RegisterSchema", "CheckCompatibility"],
     when: "the schema type is unknown (`register` and `check` normally throw a TypeError first)",
-    status: Code.Internal,
-    message: "Failed to …: Unknown schema type: xml",
+    status: Code.InvalidArgument,
+    message: "unsupported schema type 'xml'; use json_schema, avro, string, number, or bytes",
+    ...unsupported,
+    provoke: modifying((request) => (request.schemaType = "xml")),
+  },
+  {
+    id: "register-primitive",
+    rpcs: register,
+    when: "a primitive type has a definition (the client sends none)",
+    status: Code.InvalidArgument,
+    message: "a string schema takes no definition; send it empty",
     ...rejected,
-    provoke: (context, rpc) =>
-      prepareCall(context, rpc, [changed<RegisterSchemaRequest>(rpc, (request) => (request.schemaType = "xml"))]),
+    provoke: modifying((request) => (request.schemaDefinition = new Uint8Array(1))),
+  },
+  {
+    id: "register-large",
+    rpcs: register,
+    when: "the definition exceeds 256 KiB",
+    status: Code.InvalidArgument,
+    message: "schema definition is … bytes; the limit is … bytes",
+    ...rejected,
+    provoke: registering(json(JSON.stringify({ title: "x".repeat(270_000) }))),
   },
   {
     id: "register-avro",
     rpcs: register,
     when: "the Avro definition is invalid",
-    status: Code.Internal,
-    message: "Failed to register schema: Invalid Avro schema: …",
+    status: Code.InvalidArgument,
+    message: "Invalid Avro schema: …",
     ...rejected,
-    provoke: registering({ type: "avro", definition: "{}" }),
+    provoke: registering({ type: "avro", definition: '"nope"' }),
   },
   {
     id: "register-avro-name",
@@ -81,26 +107,28 @@ export const registerRows: ErrorRow[] = [
     id: "register-json",
     rpcs: register,
     when: "the JSON Schema is not valid JSON",
-    status: Code.Internal,
-    message: "Failed to register schema: Invalid JSON in schema: …",
+    status: Code.InvalidArgument,
+    message: "Invalid JSON in schema: …",
     ...rejected,
     provoke: registering(json("{")),
+    onDemand: otherDetails,
   },
   {
     id: "register-json-schema",
     rpcs: register,
     when: "the definition is valid JSON but not a valid JSON Schema",
-    status: Code.Internal,
-    message: "Failed to register schema: Invalid JSON Schema: …",
+    status: Code.InvalidArgument,
+    message: "Invalid JSON Schema: …",
     ...rejected,
     provoke: registering(json('{"type":7}')),
+    onDemand: otherDetails,
   },
   {
     id: "register-utf8",
     rpcs: register,
     when: "the definition is not valid UTF-8 (`register` accepts only strings)",
-    status: Code.Internal,
-    message: "Failed to register schema: Invalid UTF-8 in … schema: …",
+    status: Code.InvalidArgument,
+    message: "Invalid UTF-8 in … schema: …",
     ...rejected,
     async provoke(context) {
       const bytes = new Uint8Array([0xff]);
@@ -108,26 +136,6 @@ export const registerRows: ErrorRow[] = [
       const { schemas } = context.connect([tamper]);
       return { result: schemas.register(context.subject(), json("{}")), passes: false };
     },
-  },
-  {
-    id: "register-unseen",
-    rpcs: register,
-    when: "a new schema version has not replicated to the broker after 2 s",
-    status: Code.Internal,
-    message:
-      "Failed to register schema: Timed out waiting for local schema metadata for subject '…' to reach version …",
-    ...transient,
-    embeddedOnlyReason: "requires a very slow cluster",
-    onDemand: "all brokers share one metadata store",
-  },
-  {
-    id: "register-overtaken",
-    rpcs: register,
-    when: "a new schema version is overwritten before the broker reads it back",
-    status: Code.Internal,
-    message: "Version not found after registration",
-    ...transient,
-    embeddedOnlyReason: "not observed in 1,280 registrations by eight concurrent clients",
-    onDemand: "calls are handled sequentially",
+    onDemand: otherDetails,
   },
 ];

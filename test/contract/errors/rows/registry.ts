@@ -1,43 +1,25 @@
 import { Code } from "@connectrpc/connect";
 import type {
   CheckCompatibilityRequest,
-  SetCompatibilityModeRequest,
+  DeleteSubjectRequest,
 } from "../../../../gen/danube_schema/schema_registry_pb.ts";
 import { calls, prepareCall } from "../calls.ts";
-import type { ErrorRow } from "../row.ts";
+import type { ErrorRow, Rpc } from "../row.ts";
 import { changed } from "../wire.ts";
-import { missing, rejected, transient } from "./shared.ts";
+import { missing, rejected, transient, unsupported } from "./shared.ts";
 
-// Registry RPCs other than RegisterSchema and the topic RPCs. Every failure inside the registry is
-// INTERNAL "Failed to …: …".
+// Registry responses about subjects, versions and the metadata store.
+
+const deletes: readonly Rpc[] = ["DeleteSchemaVersion", "DeleteSubject"];
+const writes: readonly Rpc[] = ["RegisterSchema", ...deletes, "SetCompatibilityMode"];
 
 export const registryRows: ErrorRow[] = [
   {
-    id: "registry-other",
-    rpcs: ["RegisterSchema", "CheckCompatibility", "DeleteSchemaVersion", "SetCompatibilityMode"],
-    when: "the registry fails for an unrecognized reason",
-    status: Code.Internal,
-    message: "Failed to …: Failed to deserialize schema metadata: …",
-    ...transient,
-    embeddedOnlyReason: "requires metadata written by another program",
-    onDemand: "no other program writes the metadata",
-  },
-  {
-    id: "registry-no-versions",
-    rpcs: ["RegisterSchema", "CheckCompatibility"],
-    when: "the subject has no versions",
-    status: Code.Internal,
-    message: "Failed to …: No existing versions found",
-    ...missing,
-    embeddedOnlyReason: "deleted versions still count",
-    onDemand: "deleted versions still count",
-  },
-  {
     id: "registry-unwritten",
-    rpcs: ["RegisterSchema", "DeleteSchemaVersion", "SetCompatibilityMode"],
+    rpcs: writes,
     when: "the metadata cannot be written because the cluster has no leader",
     status: Code.Internal,
-    message: "Failed to …: Unknown error occurred: …",
+    message: "metadata store: Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["no-quorum"],
@@ -48,167 +30,136 @@ export const registryRows: ErrorRow[] = [
     onDemand: "metadata writes cannot fail",
   },
   {
-    id: "get-unknown",
+    id: "registry-store",
+    rpcs: ["RegisterSchema", "GetLatestSchema"],
+    when: "the metadata store fails for another reason",
+    status: Code.Internal,
+    message: "metadata store: Storage backend error: …",
+    ...transient,
+    embeddedOnlyReason: "requires a failing disk",
+    onDemand: "the metadata store cannot fail",
+  },
+  {
+    id: "registry-contended",
+    rpcs: writes,
+    when: "concurrent writes to the subject win ten times in a row",
+    status: Code.Aborted,
+    message: "subject '…' kept changing concurrently; retry",
+    ...transient,
+    embeddedOnlyReason: "depends on a race",
+    onDemand: "calls are handled sequentially",
+  },
+  {
+    id: "registry-corrupt",
+    rpcs: ["RegisterSchema", "GetLatestSchema"],
+    when: "the subject's metadata has another format",
+    status: Code.Internal,
+    message: "serialization: …",
+    error: { code: "PROTOCOL" },
+    recovery: "none",
+    embeddedOnlyReason: "requires metadata written by another release",
+    onDemand: "no other program writes the metadata",
+  },
+  {
+    id: "registry-unparsable",
+    rpcs: ["RegisterSchema", "CheckCompatibility"],
+    when: "the broker no longer accepts the definition of the latest version",
+    status: Code.Internal,
+    message: "stored Avro schema does not parse: …",
+    error: { code: "PROTOCOL" },
+    recovery: "none",
+    embeddedOnlyReason: "requires metadata written by another release",
+    onDemand: "no other program writes the metadata",
+  },
+  {
+    id: "registry-subject",
+    rpcs: ["GetLatestSchema", "ListVersions", "CheckCompatibility", ...deletes, "SetCompatibilityMode"],
+    when: "the subject is not registered",
+    status: Code.NotFound,
+    message: "subject '…' not found",
+    ...missing,
+    provoke: async (context, rpc) => ({
+      result: calls[rpc](context.connect(), { topic: "", subject: context.subject(), schemaId: 0n }),
+      passes: false,
+    }),
+  },
+  {
+    id: "registry-version",
+    rpcs: ["GetSchema", "DeleteSchemaVersion"],
+    when: "the version does not exist in the subject",
+    status: Code.NotFound,
+    message: "version … of subject '…' not found",
+    ...missing,
+    provoke: (context, rpc) =>
+      prepareCall(context, rpc, [changed<{ version: number }>(rpc, (request) => (request.version = 7))]),
+  },
+  {
+    id: "registry-id",
     rpcs: ["GetSchema"],
     when: "the schema ID is unknown",
     status: Code.NotFound,
-    message: "Schema not found for ID: …",
+    message: "schema id … not found",
     ...missing,
     provoke: async (context) => ({ result: context.connect().schemas.get(2n ** 50n), passes: false }),
   },
   {
-    id: "get-version",
-    rpcs: ["GetSchema"],
-    when: "the version does not exist in the subject",
+    id: "registry-deleted",
+    rpcs: ["GetSchema", "GetLatestSchema", "ConfigureTopicSchema"],
+    when: "all versions of the subject are deleted",
     status: Code.NotFound,
-    message: "Schema not found for ID: …",
+    message: "subject '…' has no active versions",
     ...missing,
-    async provoke(context) {
-      const { schemaId } = await context.other().schemas.register(context.subject(), { type: "string" });
-      return { result: context.connect().schemas.get(schemaId, 7), passes: false };
+    // In a cluster, another broker may not have seen the delete yet.
+    setups: ["standalone"],
+    async provoke(context, rpc) {
+      const [topic, subject] = [context.topic(), context.subject()];
+      const { schemas } = context.other();
+      const { schemaId } = await schemas.register(subject, { type: "string" });
+      await schemas.deleteSubject(subject);
+      return { result: calls[rpc](context.connect(), { topic, subject, schemaId }), passes: false };
     },
   },
   {
-    id: "latest-unknown",
-    rpcs: ["GetLatestSchema"],
-    when: "the subject is not registered",
-    status: Code.NotFound,
-    message: "Schema not found for subject: …",
-    ...missing,
-    provoke: async (context) => ({ result: context.connect().schemas.latest(context.subject()), passes: false }),
-  },
-  {
-    id: "get-torn",
-    rpcs: ["GetSchema", "GetLatestSchema"],
-    when: "the subject's metadata disappears during the request",
-    status: Code.Internal,
-    message: "Failed to get metadata: Schema metadata not found for subject: …",
-    ...missing,
-    embeddedOnlyReason: "subjects cannot be deleted",
-    onDemand: "subjects cannot be deleted",
-  },
-  {
-    id: "get-unwritable",
-    rpcs: ["GetSchema", "GetLatestSchema"],
-    when: "the definition cannot be serialized as JSON",
-    status: Code.Internal,
-    message: "Failed to serialize schema: …",
-    ...transient,
-    embeddedOnlyReason: "every definition is serializable",
-    onDemand: "every definition is serializable",
-  },
-  {
-    id: "versions-unknown",
-    rpcs: ["ListVersions"],
-    when: "the subject is not registered",
-    status: Code.NotFound,
-    message: "Subject not found: …",
-    ...missing,
-    provoke: async (context) => ({ result: context.connect().schemas.versions(context.subject()), passes: false }),
-  },
-  {
-    id: "versions-unread",
-    rpcs: ["ListVersions"],
-    when: "the metadata cannot be read",
-    status: Code.Internal,
-    message: "Failed to retrieve version list",
-    ...transient,
-    embeddedOnlyReason: "the broker treats the error as an empty list",
-    onDemand: "metadata reads cannot fail",
-  },
-  {
-    id: "check-unknown",
-    rpcs: ["CheckCompatibility"],
-    when: "the subject is not registered",
-    status: Code.Internal,
-    message: "Failed to check compatibility: Schema metadata not found for subject: …",
-    ...missing,
-    async provoke(context) {
-      const { schemas } = context.connect();
-      return { result: schemas.check(context.subject(), { type: "string" }), passes: false };
-    },
-  },
-  {
-    id: "check-definition",
+    id: "registry-check",
     rpcs: ["CheckCompatibility"],
     when: "the definition is invalid",
-    status: Code.Internal,
-    message: "Failed to check compatibility: Invalid Avro schema: …",
+    status: Code.InvalidArgument,
+    message: "Invalid Avro schema: …",
     ...rejected,
     async provoke(context) {
       const subject = context.subject();
       await context.other().schemas.register(subject, { type: "avro", definition: '"string"' });
       const { schemas } = context.connect();
-      return { result: schemas.check(subject, { type: "avro", definition: "{}" }), passes: false };
+      return { result: schemas.check(subject, { type: "avro", definition: '"nope"' }), passes: false };
     },
   },
   {
-    id: "check-mode",
-    rpcs: ["CheckCompatibility"],
-    when: "the compatibility mode is unknown, so the subject's mode applies (`check` normally throws a TypeError first)",
-    status: 0,
-    message: "",
-    recovery: "none",
+    id: "registry-mode",
+    rpcs: ["CheckCompatibility", "SetCompatibilityMode"],
+    when: "the compatibility mode is unknown (the client normally throws a TypeError first)",
+    status: Code.InvalidArgument,
+    message: "invalid compatibility mode 'sideways'; use none, backward, forward, or full",
+    ...unsupported,
     provoke: (context, rpc) =>
       prepareCall(context, rpc, [
         changed<CheckCompatibilityRequest>(rpc, (request) => (request.compatibilityMode = "sideways")),
       ]),
   },
   {
-    id: "delete-unknown",
-    rpcs: ["DeleteSchemaVersion"],
-    when: "the subject is not registered",
-    status: 0,
-    message: "",
-    recovery: "none",
-    provoke: async (context) => ({ result: context.connect().schemas.delete(context.subject(), 1), passes: false }),
-  },
-  {
-    id: "delete-version",
-    rpcs: ["DeleteSchemaVersion"],
-    when: "the version does not exist in the subject",
-    status: 0,
-    message: "",
-    recovery: "none",
-    async provoke(context) {
-      const subject = context.subject();
-      await context.other().schemas.register(subject, { type: "string" });
-      return { result: context.connect().schemas.delete(subject, 7), passes: false };
+    id: "registry-in-use",
+    rpcs: deletes,
+    when: "a permanent delete would leave a topic without a schema (the client deletes only softly)",
+    status: Code.FailedPrecondition,
+    message: "subject '…' is used by topics …; rebind them first, or pass force",
+    ...rejected,
+    async provoke(context, rpc) {
+      const [topic, subject] = [context.topic(), context.subject()];
+      const other = context.other();
+      const { schemaId } = await other.schemas.register(subject, { type: "string" });
+      await other.createProducer({ topic });
+      await other.schemas.configureTopic(topic, { subject, policy: "warn" });
+      const danube = context.connect([changed<DeleteSubjectRequest>(rpc, (request) => (request.permanent = true))]);
+      return { result: calls[rpc](danube, { topic, subject, schemaId }), passes: false };
     },
-  },
-  {
-    id: "mode-unknown",
-    rpcs: ["SetCompatibilityMode"],
-    when: "the compatibility mode is unknown (`setCompatibility` normally throws a TypeError first)",
-    status: Code.InvalidArgument,
-    message: "Invalid compatibility mode: sideways",
-    error: { code: "UNSUPPORTED" },
-    recovery: "none",
-    provoke: (context, rpc) =>
-      prepareCall(context, rpc, [
-        changed<SetCompatibilityModeRequest>(rpc, (request) => (request.compatibilityMode = "sideways")),
-      ]),
-  },
-  {
-    id: "mode-subject",
-    rpcs: ["SetCompatibilityMode"],
-    when: "the subject is not registered",
-    status: Code.Internal,
-    message: "Failed to set compatibility mode: Schema metadata not found for subject: …",
-    ...missing,
-    async provoke(context) {
-      const { schemas } = context.connect();
-      return { result: schemas.setCompatibility(context.subject(), "full"), passes: false };
-    },
-  },
-  {
-    id: "subjects-unread",
-    rpcs: ["ListSubjects"],
-    when: "the metadata cannot be read",
-    status: Code.Internal,
-    message: "Failed to list subjects: …",
-    ...transient,
-    embeddedOnlyReason: "the broker treats the error as an empty list",
-    onDemand: "metadata reads cannot fail",
   },
 ];

@@ -1,16 +1,16 @@
 import { Code } from "@connectrpc/connect";
 import { type Schema, text } from "@danube-messaging/client";
 import type { StreamMessage } from "../../../../gen/danube/danube_api_pb.ts";
-import { sendUntilRejected } from "../calls.ts";
 import type { Attempt, ErrorRow, RowContext } from "../row.ts";
 import { changed, type Tamper } from "../wire.ts";
+import { otherDetails } from "./shared.ts";
 
 // Schema-related rejections of SendMessage. In every case, the broker did not accept the message.
 
 const rejectionRow = (message: string) => ({
   rpcs: ["SendMessage"] as const,
-  status: Code.PermissionDenied,
-  message: `Unable to publish the message: ${message}`,
+  status: Code.InvalidArgument,
+  message: `schema validation failed: ${message}`,
   error: { code: "SCHEMA_REJECTED", outcome: "rejected" } as const,
   recovery: "none" as const,
 });
@@ -29,25 +29,30 @@ async function enforced(
   return { result: send("the message"), passes: false, sent: { text: "the message", arrivals } };
 }
 
-/** Returns a schema that encodes payloads which are invalid for its type. */
-function mismatchedSchema(subject: string, type: Schema<string>["type"], definition?: string): Schema<string, unknown> {
-  const bytes = type === "json_schema" ? new TextEncoder().encode("7") : new Uint8Array([0xff, 0xfe]);
-  return { subject, type, definition, encode: () => bytes };
-}
-
+/** Sends a payload that does not match the schema. */
 const validated =
-  (type: Schema<string>["type"], definition?: string) =>
+  (payload: string | Uint8Array, type: Schema<string>["type"], definition?: string) =>
   (context: RowContext): Promise<Attempt> => {
     const subject = context.subject();
-    return enforced(context, mismatchedSchema(subject, type, definition), (topic) =>
+    const bytes = typeof payload === "string" ? new TextEncoder().encode(payload) : payload;
+    return enforced(context, { subject, type, definition, encode: () => bytes }, (topic) =>
       context.other().schemas.configureTopic(topic, { subject, policy: "enforce", payloadValidation: true }),
     );
+  };
+
+/** Sends a valid message that is modified in flight. */
+const modified =
+  (change: (message: StreamMessage) => void) =>
+  (context: RowContext): Promise<Attempt> => {
+    const subject = context.subject();
+    const configure = (topic: string) => context.other().schemas.configureTopic(topic, { subject, policy: "enforce" });
+    return enforced(context, text(subject), configure, [changed("SendMessage", change)]);
   };
 
 export const sendSchemaRows: ErrorRow[] = [
   {
     id: "send-unmarked",
-    ...rejectionRow("Message missing schema_id for topic … (expected subject: …)"),
+    ...rejectionRow("message has no schema_id (topic subject '…')"),
     when: "the topic's policy is `enforce`, and the message has no schema",
     async provoke(context) {
       const subject = context.subject();
@@ -58,9 +63,7 @@ export const sendSchemaRows: ErrorRow[] = [
   },
   {
     id: "send-other-subject",
-    ...rejectionRow(
-      "Schema subject mismatch for topic …: message schema_id=… belongs to subject '…', but topic requires '…'",
-    ),
+    ...rejectionRow("schema_id … belongs to subject '…', the topic requires '…'"),
     when: "the topic's policy is `enforce`, and the message uses a different subject",
     async provoke(context) {
       const subject = context.subject("other");
@@ -72,70 +75,49 @@ export const sendSchemaRows: ErrorRow[] = [
     },
   },
   {
-    id: "send-unknown-schema",
-    ...rejectionRow("Schema ID … not found in registry"),
-    when: "the broker does not know the schema ID, which fails the send even under the `warn` policy",
-    recovery: "few",
-    async provoke(context) {
-      const tamper = changed<StreamMessage>("SendMessage", (message) => (message.schemaId = 2n ** 50n));
-      return enforced(context, text(context.subject()), async () => {}, [tamper]);
-    },
+    id: "send-no-version",
+    ...rejectionRow("message has no schema_version; required under the enforce policy"),
+    when: "the topic's policy is `enforce`, and the message has a schema ID but no version",
+    provoke: modified((message) => delete message.schemaVersion),
   },
   {
-    id: "send-no-subject",
-    ...rejectionRow("Topic … requires schema but none is configured"),
-    when: "the topic's policy is `enforce`, but the topic has no subject",
-    provoke: (context) =>
-      enforced(context, undefined, (topic) =>
-        // The broker reports that there is no subject, but applies the policy anyway.
-        context
-          .other()
-          .schemas.validationPolicy(topic, { policy: "enforce" })
-          .catch(() => {}),
-      ),
+    id: "send-unknown-schema",
+    ...rejectionRow("schema_id … version … is not registered"),
+    when: "the topic's policy is `enforce`, and the version has not reached the topic's owner, or is permanently deleted",
+    recovery: "few",
+    provoke: modified((message) => (message.schemaVersion = 7)),
   },
   {
     id: "send-not-text",
-    ...rejectionRow("Payload validation failed: Invalid UTF-8 string: …"),
+    ...rejectionRow("invalid UTF-8 string: …"),
     when: "payload validation fails for a string schema",
-    provoke: validated("string"),
+    provoke: validated(new Uint8Array([0xff]), "string"),
+    onDemand: otherDetails,
   },
   {
     id: "send-not-number",
-    ...rejectionRow("Payload validation failed: Invalid number: expected 4 or 8 bytes, got 2"),
-    when: "payload validation fails for a number schema",
-    provoke: validated("number"),
+    ...rejectionRow("invalid number 'exceeds maximum allowed'"),
+    when: "payload validation fails for a number schema, and the quoted payload resembles another error",
+    provoke: validated("exceeds maximum allowed", "number"),
   },
   {
     id: "send-not-json",
-    ...rejectionRow("Payload validation failed: JSON Schema validation failed: …"),
+    ...rejectionRow("JSON Schema validation failed: …"),
     when: "payload validation fails for a JSON Schema",
-    provoke: validated("json_schema", '{"type":"object"}'),
+    provoke: validated("7", "json_schema", '{"type":"object"}'),
+    onDemand: otherDetails,
   },
   {
     id: "send-not-avro",
-    ...rejectionRow("Payload validation failed: …"),
-    when: "payload validation fails because the Avro payload is not an object container file",
-    provoke: validated("avro", '"string"'),
+    ...rejectionRow("invalid Avro datum: … trailing bytes after the record"),
+    when: "payload validation fails for an Avro schema",
+    provoke: validated("123", "avro", '"int"'),
   },
   {
     id: "send-version-gone",
-    ...rejectionRow("Schema version not found: …/1 - Schema version 1 not found for subject: …"),
-    when: "payload validation fails because the message's schema version was deleted",
-    async provoke(context) {
-      const [topic, subject] = [context.topic(), context.subject()];
-      const { schemas } = context.other();
-      const { send } = await context.connect().createProducer({ topic, schema: text(subject) });
-      await schemas.configureTopic(topic, { subject, policy: "enforce", payloadValidation: true });
-      await schemas.delete(subject, 1);
-      return { result: (await sendUntilRejected(context, send)).result, passes: false };
-    },
-  },
-  {
-    id: "send-no-validator",
-    ...rejectionRow("Failed to create validator: …"),
-    when: "the payload validator rejects the schema definition",
-    embeddedOnlyReason: "the registry rejects such definitions",
-    onDemand: "the registry rejects such definitions",
+    ...rejectionRow("version … of subject '…' not found"),
+    when: "payload validation is turned on after a version that the topic has seen is permanently deleted",
+    embeddedOnlyReason: "the client deletes only softly",
+    onDemand: "the client deletes only softly",
   },
 ];

@@ -1,84 +1,75 @@
 import { Code } from "@connectrpc/connect";
-import type {
-  ConfigureTopicSchemaRequest,
-  RegisterSchemaRequest,
-  UpdateTopicValidationPolicyRequest,
-} from "../../../../gen/danube_schema/schema_registry_pb.ts";
+import type { ConfigureTopicSchemaRequest } from "../../../../gen/danube_schema/schema_registry_pb.ts";
 import { calls, prepareCall } from "../calls.ts";
-import type { ErrorRow } from "../row.ts";
-import { changed, once } from "../wire.ts";
+import type { ErrorRow, Provoke, RowContext, Rpc } from "../row.ts";
+import { changed } from "../wire.ts";
+import { missing, unsupported } from "./shared.ts";
 
-// Registry RPCs that only the topic's owner serves.
+// Registry responses about the schema settings of a topic.
+
+const writes: readonly Rpc[] = ["ConfigureTopicSchema", "UpdateTopicValidationPolicy"];
+
+const modifying = (change: (request: ConfigureTopicSchemaRequest, context: RowContext) => void): Provoke => {
+  return (context, rpc) =>
+    prepareCall(context, rpc, [changed<ConfigureTopicSchemaRequest>(rpc, (request) => change(request, context))]);
+};
 
 export const topicSchemaRows: ErrorRow[] = [
   {
-    id: "topic-not-here",
-    rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy", "GetTopicSchemaConfig"],
-    when: "another broker serves the topic; the client looks up the owner",
+    id: "binding-topic",
+    rpcs: [...writes, "GetTopicSchemaConfig"],
+    when: "the topic does not exist",
     status: Code.NotFound,
-    message: "Topic '…' not found on this broker",
-    error: { code: "UNAVAILABLE" },
-    recovery: "time",
-    provoke: (context, rpc) =>
-      prepareCall(context, rpc, [
-        once(changed<{ topicName: string }>(rpc, (request) => (request.topicName = context.topic("elsewhere")))),
-      ]),
+    message: "topic '…' not found",
+    error: { code: "TOPIC_NOT_FOUND" },
+    recovery: "none",
+    provoke: modifying((request, context) => (request.topicName = context.topic("unknown"))),
   },
   {
-    id: "topic-policy",
-    rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy"],
+    id: "binding-name",
+    rpcs: [...writes, "GetTopicSchemaConfig"],
+    when: "the topic's name is invalid (the client normally throws a TypeError first)",
+    status: Code.InvalidArgument,
+    message: "The topic: /a b/c has an invalid format, should be: /namespace_name/topic_name",
+    error: { code: "INVALID_TOPIC" },
+    recovery: "none",
+    provoke: modifying((request) => (request.topicName = "/a b/c")),
+  },
+  {
+    id: "binding-partition",
+    rpcs: writes,
+    when: "the name is that of a partition",
+    status: Code.InvalidArgument,
+    message: "'…' is a partition; configure the schema of the base topic '…'",
+    error: { code: "INVALID_TOPIC" },
+    recovery: "none",
+    provoke: modifying((request) => (request.topicName += "-part-0")),
+  },
+  {
+    id: "binding-policy",
+    rpcs: writes,
     when: "the validation policy is unknown (the client normally throws a TypeError first)",
     status: Code.InvalidArgument,
-    message: "Invalid validation policy: 'perhaps'. Must be 'none', 'warn', or 'enforce'",
-    error: { code: "UNSUPPORTED" },
-    recovery: "none",
-    provoke: (context, rpc) =>
-      prepareCall(context, rpc, [
-        changed<UpdateTopicValidationPolicyRequest>(rpc, (request) => (request.validationPolicy = "perhaps")),
-      ]),
+    message: "invalid validation policy 'perhaps'; use none, warn, or enforce",
+    ...unsupported,
+    provoke: modifying((request) => (request.validationPolicy = "perhaps")),
   },
   {
-    id: "configure-subject",
+    id: "binding-subject",
     rpcs: ["ConfigureTopicSchema"],
-    when: "the subject has not replicated to the broker yet (`configureTopic` first checks that the subject exists)",
+    when: "the subject is not registered",
     status: Code.NotFound,
-    message: "Schema subject '…' not found in registry: Schema metadata not found for subject: …",
-    error: { code: "SCHEMA_NOT_FOUND" },
-    recovery: "few",
-    provoke: (context, rpc) => {
-      const subject = context.subject("unknown");
-      const tamper = changed<ConfigureTopicSchemaRequest>(rpc, (request) => (request.schemaSubject = subject));
-      return prepareCall(context, rpc, [tamper]);
-    },
+    message: "subject '…' not found",
+    ...missing,
+    provoke: modifying((request, context) => (request.schemaSubject = context.subject("unknown"))),
   },
   {
-    id: "configure-slash",
-    rpcs: ["ConfigureTopicSchema"],
-    when: "the broker cannot resolve a subject that starts with a slash (the client rejects such subjects)",
-    status: Code.Internal,
-    message:
-      "Failed to set schema subject '/…': Schema subject '/…' not found in registry. Please register schema first.",
-    error: { code: "SCHEMA_NOT_FOUND" },
-    recovery: "few",
-    async provoke(context) {
-      const subject = `/${context.subject("slash")}`;
-      const register = changed<RegisterSchemaRequest>("RegisterSchema", (request) => (request.subject = subject));
-      await context.connect([register]).schemas.register("slash", { type: "string" });
-      const configure = changed<ConfigureTopicSchemaRequest>(
-        "ConfigureTopicSchema",
-        (request) => (request.schemaSubject = subject),
-      );
-      return prepareCall(context, "ConfigureTopicSchema", [configure]);
-    },
-  },
-  {
-    id: "policy-no-subject",
+    id: "binding-missing",
     rpcs: ["UpdateTopicValidationPolicy"],
-    when: "the topic has no subject; the new policy still applies until the topic is reloaded",
+    when: "the topic has no subject",
     status: Code.FailedPrecondition,
-    message: "Topic '…' has no schema subject configured. Use ConfigureTopicSchema first.",
-    error: { code: "SCHEMA_NOT_FOUND" },
-    recovery: "none",
+    message: "topic '…' has no schema subject; bind one first with `danube topic schema configure`",
+    ...missing,
     async provoke(context) {
       const topic = context.topic();
       await context.other().createProducer({ topic });
@@ -86,11 +77,11 @@ export const topicSchemaRows: ErrorRow[] = [
     },
   },
   {
-    id: "topic-schema-unwritten",
-    rpcs: ["ConfigureTopicSchema", "UpdateTopicValidationPolicy"],
-    when: "the cluster has no leader, so the settings apply only until the topic is reloaded",
+    id: "binding-unwritten",
+    rpcs: ["ConfigureTopicSchema"],
+    when: "the settings cannot be written because the cluster has no leader",
     status: Code.Internal,
-    message: "Failed to persist …: Unknown error occurred: …",
+    message: "failed to store topic schema config: Unknown error occurred: …",
     error: { code: "UNAVAILABLE" },
     recovery: "time",
     setups: ["no-quorum"],
@@ -99,5 +90,16 @@ export const topicSchemaRows: ErrorRow[] = [
       passes: false,
     }),
     onDemand: "metadata writes cannot fail",
+  },
+  {
+    id: "binding-corrupt",
+    rpcs: ["UpdateTopicValidationPolicy", "GetTopicSchemaConfig"],
+    when: "the stored settings have another format",
+    status: Code.Internal,
+    message: "failed to read topic schema config: Failed to deserialize schema config: …",
+    error: { code: "PROTOCOL" },
+    recovery: "none",
+    embeddedOnlyReason: "requires metadata written by another release",
+    onDemand: "no other program writes the metadata",
   },
 ];
