@@ -7,6 +7,7 @@ import { firstDeployCases } from "./consumers/first-deploy.ts";
 import { keySharedCases } from "./consumers/key-shared.ts";
 import { moveCases } from "./consumers/moves.ts";
 import { subscribedPartitionCases } from "./consumers/partitions.ts";
+import { plainCallCases } from "./consumers/plain-calls.ts";
 import { positionCases } from "./consumers/positions.ts";
 import { redeliveryCases } from "./consumers/redelivery.ts";
 import { subscriptionCases } from "./consumers/subscriptions.ts";
@@ -25,6 +26,7 @@ export const allCases: readonly Case[] = [
   ...keySharedCases,
   ...positionCases,
   ...taskCases,
+  ...plainCallCases,
   ...firstDeployCases,
   ...bufferReuseCases,
   ...interceptedBufferReuseCases,

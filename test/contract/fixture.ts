@@ -3,7 +3,9 @@ import type { Admin, connectAdmin } from "@danube-messaging/client/admin";
 import type { Telemetry } from "@danube-messaging/client/otel";
 import type { openReader, Reader } from "@danube-messaging/client/testing";
 import { type Feature, hasFeature, type Version } from "../../src/testing/versions/features.ts";
-import { findOwners, type OpenTransport } from "./lookups.ts";
+import { type Connection, createConnection } from "../support/grpc-consumers.ts";
+import { sleep } from "../support/sleep.ts";
+import { findOwners, type OpenTransport, waitForOwner } from "./lookups.ts";
 
 /** The brokers that the suite runs against. */
 export interface Fixture {
@@ -50,6 +52,8 @@ export interface CaseContext extends Fixture {
   admin(): Admin;
   /** Returns, for each topic, the brokers that claim to own it. */
   findOwners(topics: readonly string[]): Promise<string[][]>;
+  /** Opens a connection for plain gRPC calls to the owner of a topic, as soon as one serves it. */
+  connectToOwner(topic: string): Promise<Connection>;
 }
 
 /** One behaviour that users rely on. `run` throws if it is violated. */
@@ -83,6 +87,7 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
   const clients: Danube[] = [];
   const admins: Admin[] = [];
   const readers: Reader[] = [];
+  const connections: Connection[] = [];
   const read = async (topic: string, subscription = "reader") => {
     // A reader must open within one attempt's timeout. Among similar names, its search for the owner can take as long
     // as a producer's, so it gets the default of `createTimeoutMs`.
@@ -123,10 +128,19 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
         return admin;
       },
       findOwners: (topics) => findOwners(openTransport, fixture.brokerUrls, topics),
+      async connectToOwner(topic) {
+        const { transport, close } = openTransport(await waitForOwner(openTransport, fixture.brokerUrls, topic));
+        const connection = createConnection(transport, { cut: close, sleep });
+        connections.push(connection);
+        return connection;
+      },
     });
   } finally {
     for (const reader of readers) {
       reader.close();
+    }
+    for (const { cut } of connections) {
+      cut();
     }
     await Promise.all(clients.map((danube) => danube.close({ timeoutMs: 1_000 })));
     await Promise.all(admins.map((admin) => admin.close()));

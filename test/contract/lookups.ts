@@ -1,5 +1,6 @@
 import { createClient, type Transport } from "@connectrpc/connect";
 import { Discovery, TopicLookupResponse_LookupType as LookupType } from "../../gen/danube/danube_api_pb.ts";
+import { sleep } from "../support/sleep.ts";
 
 /** Opens a transport to the broker at this URL. */
 export type OpenTransport = (brokerUrl: string) => { transport: Transport; close(): void };
@@ -15,6 +16,20 @@ export async function findOwners(
 ): Promise<string[][]> {
   const byBroker = await Promise.all(urls.map((url) => served(openTransport(url), topics)));
   return topics.map((topic) => urls.filter((_, i) => byBroker[i]?.has(topic)));
+}
+
+/** Returns the URL of a topic's owner, as soon as a broker claims it. */
+export async function waitForOwner(
+  openTransport: OpenTransport,
+  urls: readonly string[],
+  topic: string,
+): Promise<string> {
+  for (; ; await sleep(50)) {
+    const [[owner] = []] = await findOwners(openTransport, urls, [topic]);
+    if (owner !== undefined) {
+      return owner;
+    }
+  }
 }
 
 async function served(

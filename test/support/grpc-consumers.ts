@@ -3,7 +3,9 @@ import { type Client, Code, ConnectError, createClient, type Transport } from "@
 import {
   HealthCheckRequest_ClientType as ClientType,
   ConsumerService,
+  Discovery,
   HealthCheck,
+  ConsumerRequest_InitialPosition as InitialPosition,
   ProducerService,
   HealthCheckResponse_ClientStatus as Status,
   type StreamMessage,
@@ -14,6 +16,7 @@ import {
 export interface Connection {
   readonly producers: Client<typeof ProducerService>;
   readonly consumers: Client<typeof ConsumerService>;
+  readonly discovery: Client<typeof Discovery>;
   readonly health: Client<typeof HealthCheck>;
   /** Drops the connection abruptly, as a crashed process would. */
   cut(): void;
@@ -25,6 +28,7 @@ export function createConnection(transport: Transport, { cut, sleep }: Pick<Conn
   return {
     producers: createClient(ProducerService, transport),
     consumers: createClient(ConsumerService, transport),
+    discovery: createClient(Discovery, transport),
     health: createClient(HealthCheck, transport),
     cut,
     sleep,
@@ -44,6 +48,7 @@ export interface SubscriberOptions {
   name?: string;
   type?: Type;
   keyFilters?: string[];
+  from?: keyof typeof InitialPosition;
   over: Connection;
 }
 
@@ -56,6 +61,8 @@ export interface Subscriber {
   nack(message: StreamMessage, delayMs?: number): Promise<void>;
   /** `"OK"` or `"CLOSE"`. */
   health(): Promise<string>;
+  /** Calls CloseConsumer. */
+  close(): Promise<void>;
 }
 
 export interface Stream {
@@ -74,9 +81,24 @@ export interface Stream {
 }
 
 export async function subscriber(options: SubscriberOptions): Promise<Subscriber> {
-  const { topic, subscription = "s", name = "c", type = Type.Exclusive, keyFilters = [], over } = options;
+  const {
+    topic,
+    subscription = "s",
+    name = "c",
+    type = Type.Exclusive,
+    keyFilters = [],
+    from = "Latest",
+    over,
+  } = options;
   const { consumerId: id } = await over.consumers.subscribe(
-    { topicName: topic, subscription, consumerName: name, subscriptionType: type, keyFilters },
+    {
+      topicName: topic,
+      subscription,
+      consumerName: name,
+      subscriptionType: type,
+      keyFilters,
+      initialPosition: InitialPosition[from],
+    },
     { timeoutMs: 20_000 },
   );
   const ackFieldsOf = ({ msgId }: StreamMessage) => ({ subscriptionName: subscription, ...(msgId && { msgId }) });
@@ -95,6 +117,9 @@ export async function subscriber(options: SubscriberOptions): Promise<Subscriber
     async health() {
       const { status } = await over.health.healthCheck({ client: ClientType.Consumer, id });
       return status === Status.OK ? "OK" : "CLOSE";
+    },
+    async close() {
+      await over.consumers.closeConsumer({ consumerId: id }, { timeoutMs: 20_000 });
     },
   };
 }

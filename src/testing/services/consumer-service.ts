@@ -92,14 +92,12 @@ export function registerConsumerService(
       return { requestId, cancelled: true, evictedInFlight };
     }),
   );
-  if (!hasFeature(version, "oldConsumers")) {
-    router.rpc(closeConsumer, ({ requestId, consumerId }, context) =>
-      intercept("CloseConsumer", context, () => {
-        broker.closeConsumer(consumerId);
-        return { requestId };
-      }),
-    );
-  }
+  router.rpc(closeConsumer, ({ requestId, consumerId }, context) =>
+    intercept("CloseConsumer", context, () => {
+      broker.closeConsumer(consumerId);
+      return { requestId };
+    }),
+  );
 }
 
 /**

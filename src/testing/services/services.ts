@@ -145,6 +145,7 @@ const featureGatedPaths: readonly (readonly [feature: Feature, path: string])[] 
   ["leases", "/danube.ConsumerService/ExtendVisibility"],
   ["tasks", "/danube.ConsumerService/ReportProgress"],
   ["tasks", "/danube.ConsumerService/CancelTaskTree"],
+  ["closeConsumer", "/danube.ConsumerService/CloseConsumer"],
   ["adminOnClientPort", "/danube_admin."],
 ];
 

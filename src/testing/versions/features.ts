@@ -49,6 +49,7 @@ export type Feature =
   | "servesAfterRestart"
   | "cursorTimer"
   | "exactNames"
+  | "closeConsumer"
   | "oldConsumers"
   | "oldRouting";
 
@@ -139,6 +140,8 @@ export const features: Readonly<Record<Feature, VersionRange>> = {
   cursorTimer: { from: "0.18" },
   /** Topic names are compared exactly, and only a suffix of `-part-` and digits marks a partition. */
   exactNames: { from: "0.23" },
+  /** Consumers behave as in Danube 0.23, including CloseConsumer. Selects the tests that `oldConsumers` rules out. */
+  closeConsumer: { from: "0.23" },
   // The last two differ from Danube 0.23 in several ways, which were changed in various releases from 0.17 on. The
   // embedded broker emulates all of them up to its generation "0.19".
   /**

@@ -5,7 +5,7 @@ import type { Case, CaseContext } from "../fixture.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
 /** Moves a topic to another broker. Returns false if there is only one broker. */
-async function move({ admin, brokerUrls }: CaseContext, topic: string): Promise<boolean> {
+export async function move({ admin, brokerUrls }: CaseContext, topic: string): Promise<boolean> {
   if (brokerUrls.length === 1) {
     return false;
   }

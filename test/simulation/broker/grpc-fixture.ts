@@ -31,7 +31,8 @@ export function withBroker(
     });
   }
   return simulate(async (sim) => {
-    const { urls } = await sim.startCluster({ faults, redeliveryMs: 30_000, metrics: true });
+    const generation = faults === "0.15.1" ? "0.15" : "0.23";
+    const { urls } = await sim.startCluster({ generation, faults, redeliveryMs: 30_000, metrics: true });
     let topics = 0;
     const connection = () => connectGrpc(sim, urls[0]);
     const newTopicName = () => `/default/orders-${++topics}-`;

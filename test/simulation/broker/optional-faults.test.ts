@@ -6,6 +6,7 @@ import { withBroker } from "./grpc-fixture.ts";
 
 const faults = [
   "new-subscription-waits-for-publish",
+  "subscribe-counts-as-connected",
   "blocked-subscription-locks-topic",
   "key-shared-redelivers-late",
   "canceled-creation-orphans-topic",

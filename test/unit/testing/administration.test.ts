@@ -20,7 +20,7 @@ test.each(["0.17", "0.19"] as const)("%s serves the admin API on the client port
   }
 });
 
-test.each<BrokerOptions>([{}, { generation: "0.7" }, { generation: "0.17", adminPort: 0 }])(
+test.each<BrokerOptions>([{ generation: "0.15" }, { generation: "0.7" }, { generation: "0.17", adminPort: 0 }])(
   "serves the admin API on a separate port with %o",
   async (options) => {
     await using broker = await startBroker(options);

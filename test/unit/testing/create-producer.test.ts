@@ -218,7 +218,7 @@ test("rejects a conflicting partition layout in Danube 0.7 but not in Danube 0.6
 
 test("Danube 0.17 or later accepts a non-reliable producer on a reliable topic", async () => {
   const mismatch = "Producer requested dispatch strategy does not match topic strategy";
-  for (const generation of ["0.15", "0.17", "0.19"] as const) {
+  for (const generation of ["0.15", "0.17", "0.23"] as const) {
     await using fixture = await startLegacyBroker({ generation });
     const create = (topic: string, dispatchStrategy: 0 | 1) =>
       fixture.calls.create06({
@@ -228,7 +228,8 @@ test("Danube 0.17 or later accepts a non-reliable producer on a reliable topic",
       });
     await create("reliable", 1);
     await create("other", 0);
-    const notReliable = "Producer requested reliable dispatch, but topic '/default/other' is non-reliable.";
+    const notReliable =
+      "Producer requested reliable dispatch, but topic '/default/other' is non-reliable. Recreate the topic with a reliable intent (e.g. --intent event_stream) or drop the reliable flag.";
     const message = generation === "0.15" ? mismatch : notReliable;
     expect(await failure(create("other", 1))).toEqual([Code.FailedPrecondition, message]);
     if (generation === "0.15") {

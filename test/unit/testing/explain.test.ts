@@ -29,7 +29,7 @@ test("ExplainConsumerStall reports a subscription's consumers and backlog", asyn
 });
 
 test("ExplainConsumerStall is unimplemented before Danube 0.17", async () => {
-  await using broker = await startBroker();
+  await using broker = await startBroker({ generation: "0.15" });
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await expect(admin.explainConsumerStall({ topic: "/default/a", subscription: "s" })).rejects.toThrow("unimplemented");
 });

@@ -47,7 +47,7 @@ test("applies the topic intent passed to the admin API", async () => {
 });
 
 test("does not support topic intents before Danube 0.17", async () => {
-  await using broker = await startBroker();
+  await using broker = await startBroker({ generation: "0.15" });
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await admin.createTopic({ name: topic, intent: "task_queue" });
   expect(broker.topics()).toMatchObject([{ topic, dispatch: "non-reliable" }]);

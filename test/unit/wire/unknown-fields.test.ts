@@ -13,9 +13,16 @@ function deliveryWith(extra: number[], topicOffset: bigint): Uint8Array {
 
 afterEach(() => vi.restoreAllMocks());
 
+test("reads the delivery count without the generated decoder", () => {
+  const spy = vi.spyOn(StreamMessage, "decode");
+  const counts = [0, 1, 300, 2 ** 32 - 1];
+  expect(counts.map((deliveryCount) => decode(StreamMessage.encode({ deliveryCount })).deliveryCount)).toEqual(counts);
+  expect(spy).not.toHaveBeenCalled();
+});
+
 test.each([
-  ["a delivery count", [0x58, 1]],
-  ["a negative integer", [0x58, ...Array(9).fill(0xff), 1]],
+  ["an integer", [0x60, 1]],
+  ["a negative integer", [0x60, ...Array(9).fill(0xff), 1]],
   ["a double", [0x61, ...Array(8).fill(0xff)]],
   ["a float", [0x6d, 0xff, 0xff, 0xff, 0xff]],
   ["a string with a two-byte tag", [0xa2, 0x06, 2, 0x08, 0x09]],

@@ -53,6 +53,7 @@ test("each emulated broker version enables only the faults that affect that vers
   expect(fixedFaults("0.19")).toEqual([
     "unread-stream-blocks-topic",
     "lag-is-lost",
+    "redelivery-waits-for-publish",
     "resumed-subscription-stops",
     "killed-broker-loses-log",
     "standby-never-takes-over",
@@ -64,10 +65,20 @@ test("each emulated broker version enables only the faults that affect that vers
   }
 });
 
+test("the faults of Danube 0.23 are only those that it still has", () => {
+  expect([...resolveFaults("0.23", "0.23")]).toEqual([
+    "unread-stream-blocks-subscription",
+    "sixth-delivery-stops-subscription",
+    "seek-leaves-stream-open",
+    "replay-drops-key-and-schema",
+  ]);
+  expect([...resolveFaults(undefined, "0.23")]).toEqual([]);
+});
+
 test("rejects unknown faults", async () => {
   const startWithFaults = (faults: unknown) => startBroker({ faults } as BrokerOptions);
   await expect(startWithFaults(["idle"])).rejects.toThrow('"faults" must be one of "unread-stream-blocks-topic", ');
   await expect(startWithFaults("0.15")).rejects.toThrow(
-    '"faults" must be one of "0.15.1", "0.17", "0.19" or an array of fault names; received "0.15"',
+    '"faults" must be one of "0.15.1", "0.17", "0.19", "0.23" or an array of fault names; received "0.15"',
   );
 });

@@ -24,12 +24,12 @@ export function eventually<T>(read: () => T | Promise<T>, expected: T, timeout =
 
 let url = realUrl;
 
-/** Starts the broker for a test file. */
-export function useBroker(): void {
+/** Starts the broker for a test file. A real broker must be of the release that `faults` names. */
+export function useBroker(faults: "0.15.1" | "0.23" = "0.23"): void {
   if (realUrl) {
     return;
   }
-  const starting = startBroker({ faults: "0.15.1", redeliveryMs: 30_000 });
+  const starting = startBroker({ generation: faults === "0.23" ? "0.23" : "0.15", faults });
   beforeAll(async () => {
     url = (await starting).urls[0];
   });

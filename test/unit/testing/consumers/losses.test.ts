@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
 import { eventually, numbered, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
 
-useBroker();
+useBroker("0.15.1");
 
 const types = [
   ["exclusive", Type.Exclusive],

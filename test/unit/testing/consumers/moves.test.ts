@@ -47,7 +47,9 @@ test("redelivers unacknowledged messages after a topic moves to another broker",
   const next = 1 - owner();
   await broker.moveTopic(topic, next);
   expect(await first.health()).toBe("CLOSE");
-  expect(await failure(first.ack(...open.slice(1)))).toMatch(/^Internal: .* not found in registry/);
+  expect(await failure(first.ack(...open.slice(1)))).toBe(
+    `Unavailable: topic ${topic} is not served by this broker any more, look it up again`,
+  );
   const second = await retrySubscribe(subscribe);
   const rest = second.receive();
   await rest.count(2);
@@ -82,9 +84,9 @@ test("injects faults into consumer calls", async () => {
   expect(await consumer.receive().ended).toBe(`PermissionDenied: ${message}`);
   broker.fault({ rpc: "ReceiveMessages", drop: "response" });
   expect(await consumer.receive(fixture.at(0)).ended).not.toBe("end");
-  await eventually(consumer.health, "CLOSE");
 
   const stream = consumer.receive();
+  await stream.accepted;
   await publishThree(broker);
   const [first, second] = await stream.count(3);
   broker.fault({ rpc: "Ack", ...denied });

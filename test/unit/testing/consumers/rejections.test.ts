@@ -6,16 +6,7 @@ import {
   ReceiveRequestSchema,
   ConsumerRequest_SubscriptionType as Type,
 } from "../../../../gen/danube/danube_api_pb.ts";
-import {
-  brokerUrl,
-  connection,
-  eventually,
-  failure,
-  newTopicName,
-  publisher,
-  subscriber,
-  useBroker,
-} from "./fixture.ts";
+import { brokerUrl, connection, failure, newTopicName, publisher, subscriber, useBroker } from "./fixture.ts";
 
 useBroker();
 
@@ -38,7 +29,8 @@ test.concurrent("rejects a second consumer on an exclusive subscription", async 
   const stream = first.receive();
   await stream.accepted;
   stream.leave();
-  await eventually(first.health, "CLOSE");
+  await stream.ended;
+  // A consumer without a stream holds the subscription until it is closed or expires.
   expect(await failure(subscriber({ topic, name: "second" }))).toBe(expectedError);
 });
 
@@ -49,7 +41,9 @@ test.concurrent("rejects ReceiveMessages for an unknown consumer", async () => {
       throw new Error(`unexpected message ${message.requestId}`);
     }
   };
-  expect(await failure(receiving())).toBe("NotFound: The consumer with the id 7 does not exist");
+  expect(await failure(receiving())).toBe(
+    "Unavailable: The consumer with the id 7 is not on this broker any more, subscribe again",
+  );
   expect(await health.healthCheck({ client: 1, id: 7n })).toMatchObject({ status: 1 });
 });
 
@@ -62,7 +56,7 @@ test.concurrent("rejects a stream with a trailers-only response", async () => {
   call.end(Uint8Array.of(0, 0, 0, 0, request.length, ...request));
   const [response, flags] = (await once(call, "response")) as [IncomingHttpHeaders, number];
   session.destroy();
-  expect(response["grpc-status"]).toBe("5");
+  expect(response["grpc-status"]).toBe("14");
   expect(flags & constants.NGHTTP2_FLAG_END_STREAM).toBe(constants.NGHTTP2_FLAG_END_STREAM);
 });
 
@@ -73,12 +67,8 @@ test.concurrent("rejects acks for unknown topics and subscriptions", async () =>
   const requestFor = (topicName: string) => ({ msgId: { topicName, topicOffset: 99n } });
   const unknownTopic = { subscriptionName: "s", ...requestFor(missingTopic) };
   const unknownSubscription = { subscriptionName: "s", ...requestFor(topic) };
-  expect(await failure(consumers.ack(unknownTopic))).toBe(
-    `Internal: Error acknowledging message: Topic ${missingTopic} not found in registry`,
-  );
-  expect(await failure(consumers.nack(unknownTopic))).toBe(
-    `Internal: Error negatively acknowledging message: Topic ${missingTopic} not found in registry`,
-  );
+  expect(await failure(consumers.ack(unknownTopic))).toBe(`NotFound: topic ${missingTopic} does not exist`);
+  expect(await failure(consumers.nack(unknownTopic))).toBe(`NotFound: topic ${missingTopic} does not exist`);
   expect(await failure(consumers.ack(unknownSubscription))).toBe(
     "Internal: Error acknowledging message: Subscription not found",
   );
@@ -98,15 +88,15 @@ test.concurrent("rejects acks for unknown topics and subscriptions", async () =>
   await stream.count(2);
 });
 
-test.concurrent("resets only the affected stream when an ack has no message ID", async () => {
-  const { topic } = await publisher();
-  await subscriber({ topic });
-  const { consumers, health } = connection();
-  expect(await failure(consumers.ack({ subscriptionName: "s" }))).toMatch(
-    /^(Canceled|Internal|Unknown|Aborted): .*stream/i,
+test.concurrent("rejects an ack without a message ID", async () => {
+  const { consumers } = connection();
+  expect(await failure(consumers.ack({ subscriptionName: "s" }))).toBe("InvalidArgument: missing msg_id");
+  expect(await failure(consumers.nack({ subscriptionName: "s" }))).toBe("InvalidArgument: missing msg_id");
+});
+
+test.concurrent("rejects an unknown initial position, even for an unknown topic", async () => {
+  const request = { topicName: newTopicName(), subscription: "s", consumerName: "c", initialPosition: 2 as 1 };
+  expect(await failure(connection().consumers.subscribe(request))).toBe(
+    "InvalidArgument: unknown initial_position 2: use Latest or Earliest",
   );
-  expect(await failure(consumers.nack({ subscriptionName: "s" }))).toMatch(
-    /^(Canceled|Internal|Unknown|Aborted): .*stream/i,
-  );
-  expect(await health.healthCheck({ client: 1, id: 7n })).toMatchObject({ status: 1 });
 });

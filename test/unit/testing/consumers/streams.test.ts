@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../../gen/danube/danube_api_pb.ts";
-import { connection, eventually, numbered, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
+import { connection, numbered, publisher, sleep, subscriber, useBroker } from "./fixture.ts";
 
 useBroker();
 
@@ -86,18 +86,15 @@ test.concurrent.each(types)("%s: redelivers unacknowledged messages after a reco
   const first = await subscriber({ topic, type });
   const stream = first.receive();
   await send("0", "1", "2");
-  const messages = await stream.count(3);
+  await stream.count(3);
   stream.leave();
   await stream.ended;
-  await eventually(first.health, "CLOSE");
-  // These late acks are accepted and ignored.
-  await first.ack(...messages);
   const newStream = (await subscriber({ topic, type })).receive();
   await newStream.count(3);
   expect(new Set(newStream.texts())).toEqual(new Set(["0", "1", "2"]));
 });
 
-test.concurrent("reports a subscribed consumer as healthy until its connection drops", async () => {
+test.concurrent("reports a subscribed consumer as healthy, with or without a stream", async () => {
   const { topic } = await publisher();
   const conn = connection();
   const consumer = await subscriber({ topic, over: conn });
@@ -107,7 +104,7 @@ test.concurrent("reports a subscribed consumer as healthy until its connection d
   expect(await consumer.health()).toBe("OK");
   conn.cut();
   expect(await stream.ended).not.toBe("end");
-  await eventually(consumer.health, "CLOSE");
+  expect(await consumer.health()).toBe("OK");
   // Another connection can resume the stream using the consumer ID.
   await consumer.receive(connection()).accepted;
   expect(await consumer.health()).toBe("OK");

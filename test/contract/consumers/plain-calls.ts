@@ -1,0 +1,210 @@
+import { type StreamMessage, ConsumerRequest_SubscriptionType as Type } from "../../../gen/danube/danube_api_pb.ts";
+import {
+  failure,
+  type Stream,
+  type Subscriber,
+  type SubscriberOptions,
+  subscriber,
+} from "../../support/grpc-consumers.ts";
+import { equal, ok } from "../assert.ts";
+import type { Case, CaseContext } from "../fixture.ts";
+import { move } from "./moves.ts";
+
+type JoinOptions = Partial<Omit<SubscriberOptions, "topic">>;
+
+/** Creates a topic with the client, and returns functions that consume it with plain gRPC calls. */
+async function setUp(context: CaseContext, dispatch: "reliable" | "non-reliable" = "reliable") {
+  const topic = context.topic();
+  const { send } = await context.connect().createProducer({ topic, dispatch });
+  const over = await context.connectToOwner(topic);
+  const join = (options: JoinOptions = {}) => subscriber({ topic, over, ...options });
+  return {
+    topic,
+    over,
+    send,
+    join,
+    async sendAll(...texts: string[]) {
+      for (const text of texts) {
+        await send(text);
+      }
+    },
+    /** Subscribes, and waits until the stream is open. */
+    async open(options?: JoinOptions): Promise<[Subscriber, Stream]> {
+      const consumer = await join(options);
+      const stream = consumer.receive();
+      await stream.accepted;
+      return [consumer, stream];
+    },
+  };
+}
+
+/** Waits for `count` messages, and returns each text with its delivery count. */
+async function deliveriesOf(stream: Stream, count: number): Promise<string[]> {
+  return (await stream.count(count)).map(({ deliveryCount }, i) => `${stream.texts()[i]} #${deliveryCount}`);
+}
+
+const notServed = (topic: string) =>
+  `Unavailable: topic ${topic} is not served by this broker any more, look it up again`;
+const unknownConsumer = ({ id }: Subscriber) =>
+  `Unavailable: The consumer with the id ${id} is not on this broker any more, subscribe again`;
+
+const closeCases: Case[] = [
+  {
+    name: "CloseConsumer ends the stream, frees an exclusive subscription, and keeps its position",
+    async run(context) {
+      const { open, join, sendAll } = await setUp(context);
+      const [first, stream] = await open({ name: "first" });
+      await sendAll("0", "1");
+      await first.ack(...(await stream.count(2)).slice(0, 1));
+      ok((await failure(join({ name: "second" }))).startsWith("PermissionDenied"), "a second consumer to be rejected");
+      await first.close();
+      equal([await stream.ended, await first.health()], ["end", "CLOSE"]);
+      equal(await first.receive().ended, unknownConsumer(first));
+      // The ID is unknown by now.
+      await first.close();
+      await sendAll("2");
+      const [, next] = await open({ name: "second" });
+      equal(await deliveriesOf(next, 2), ["1 #2", "2 #1"]);
+    },
+  },
+  ...(["Exclusive", "Shared", "Failover", "KeyShared"] as const).map(
+    (name): Case => ({
+      name: `Subscribe and CloseConsumer create a subscription of type ${name} that keeps a backlog`,
+      async run(context) {
+        const { open, join, sendAll } = await setUp(context);
+        await sendAll("earlier");
+        const visitor = await join({ type: Type[name] });
+        await visitor.close();
+        await sendAll("kept");
+        const [consumer, stream] = await open({ type: Type[name] });
+        ok(consumer.id !== visitor.id, "a new ID for the same name");
+        equal(await deliveriesOf(stream, 1), ["kept #1"]);
+      },
+    }),
+  ),
+  ...(["Shared", "Failover", "KeyShared"] as const).map(
+    (name): Case => ({
+      name: `CloseConsumer passes the unacknowledged messages of a ${name} consumer to another`,
+      async run(context) {
+        const { open, send } = await setUp(context);
+        const [first, stream] = await open({ type: Type[name], name: "first" });
+        await send("a", { key: "a" });
+        await send("b", { key: "b" });
+        await stream.count(2);
+        const [, other] = await open({ type: Type[name], name: "second" });
+        await first.close();
+        equal(await deliveriesOf(other, 2), ["a #2", "b #2"]);
+      },
+    }),
+  ),
+];
+
+const positionCases: Case[] = [
+  {
+    name: "the initial position applies only to a new subscription",
+    async run(context) {
+      const { open, join, sendAll } = await setUp(context);
+      await sendAll("0", "1");
+      await (await join({ subscription: "existing" })).close();
+      await sendAll("2");
+      const [, existing] = await open({ subscription: "existing", from: "Earliest" });
+      const [, earliest] = await open({ subscription: "earliest", from: "Earliest" });
+      const [, latest] = await open({ subscription: "latest", from: "Latest" });
+      await sendAll("3");
+      await Promise.all([existing.count(2), earliest.count(4), latest.count(1)]);
+      equal([existing.texts(), earliest.texts(), latest.texts()], [["2", "3"], ["0", "1", "2", "3"], ["3"]]);
+    },
+  },
+  {
+    name: "a non-reliable topic rejects the earliest position, also for an existing consumer",
+    async run(context) {
+      const { topic, open, join, sendAll } = await setUp(context, "non-reliable");
+      const expected = `FailedPrecondition: topic ${topic} is non-reliable and keeps no history: initial position Earliest needs a reliable topic`;
+      equal(await failure(join({ from: "Earliest" })), expected);
+      const [, stream] = await open();
+      equal(await failure(join({ from: "Earliest" })), expected);
+      await sendAll("0");
+      equal(await deliveriesOf(stream, 1), ["0 #1"]);
+    },
+  },
+];
+
+const redeliveryCases: Case[] = [
+  {
+    name: "the delivery count grows with a Nack and with each new stream, separately for each subscription",
+    async run(context) {
+      const { open, join, sendAll } = await setUp(context);
+      const other = await join({ subscription: "other" });
+      const [consumer, stream] = await open();
+      await sendAll("0");
+      await consumer.nack((await stream.count(1))[0] as StreamMessage);
+      equal(await deliveriesOf(stream, 2), ["0 #1", "0 #2"]);
+      equal(await deliveriesOf(consumer.receive(), 1), ["0 #3"]);
+      equal(await stream.ended, "end");
+      equal(await deliveriesOf(other.receive(), 1), ["0 #1"]);
+    },
+  },
+  {
+    name: "a failover standby receives the whole window in order when the active consumer disconnects",
+    async run(context) {
+      const { open, sendAll } = await setUp(context);
+      const [active, stream] = await open({ type: Type.Failover, name: "active" });
+      const [, standby] = await open({ type: Type.Failover, name: "standby" });
+      await sendAll("0", "1");
+      await active.nack((await stream.count(2))[0] as StreamMessage, 60_000);
+      equal(standby.texts(), []);
+      stream.leave();
+      equal(await deliveriesOf(standby, 2), ["0 #2", "1 #2"]);
+      // The former active consumer returns as a standby.
+      const [, returned] = await open({ type: Type.Failover, name: "active" });
+      await sendAll("2");
+      equal([await deliveriesOf(standby, 3), returned.texts()], [["0 #2", "1 #2", "2 #1"], []]);
+    },
+  },
+];
+
+const endedStreamCases: Case[] = [
+  {
+    name: "a stream ends when its topic is deleted",
+    needsAdmin: true,
+    async run(context) {
+      const { topic, open, sendAll } = await setUp(context);
+      const [consumer, stream] = await open();
+      await sendAll("0");
+      const messages = await stream.count(1);
+      await context.admin().topics.delete(topic);
+      equal([await stream.ended, await consumer.health()], ["end", "CLOSE"]);
+      equal(await failure(consumer.ack(...messages)), `NotFound: topic ${topic} does not exist`);
+    },
+  },
+  ...(["reliable", "non-reliable"] as const).map(
+    (dispatch): Case => ({
+      name: `a stream ends when its ${dispatch} topic moves, and the old owner rejects further calls`,
+      needsAdmin: true,
+      async run(context) {
+        const { topic, over, open, sendAll } = await setUp(context, dispatch);
+        const [consumer, stream] = await open();
+        await sendAll("0");
+        const [message] = (await stream.count(1)) as [StreamMessage];
+        if (!(await move(context, topic))) {
+          return;
+        }
+        equal([await stream.ended, await consumer.health()], ["end", "CLOSE"]);
+        equal(await failure(consumer.ack(message)), notServed(topic));
+        equal(await failure(over.producers.sendMessage(message)), notServed(topic));
+        equal(await consumer.receive().ended, unknownConsumer(consumer));
+
+        const [, resumed] = await open({ over: await context.connectToOwner(topic) });
+        await sendAll("1");
+        // The new owner counts from 1 again.
+        const expected = dispatch === "reliable" ? ["0 #1", "1 #1"] : ["1 #1"];
+        equal(await deliveriesOf(resumed, expected.length), expected);
+      },
+    }),
+  ),
+];
+
+/** The broker's side of the consumer protocol, without the client. They hold the embedded broker to the real one. */
+export const plainCallCases: Case[] = [...closeCases, ...positionCases, ...redeliveryCases, ...endedStreamCases].map(
+  (testCase) => ({ ...testCase, needs: ["closeConsumer"], knowsBrokers: true }),
+);
