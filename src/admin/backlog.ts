@@ -1,4 +1,4 @@
-import { explainConsumerStall } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { explainConsumerStall, getSubscriptionFailurePolicy } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { confirmedLag, estimatedLag } from "../backlog/estimate.ts";
 import { maxPageBytes, sampleTopic, type TopicSample } from "../backlog/metrics-page.ts";
 import { resolveMetricsUrls } from "../backlog/metrics-urls.ts";
@@ -7,7 +7,7 @@ import { checkOptions } from "../lib/check.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { sleep } from "../lib/timers.ts";
 import { errorMessage } from "../lib/user-callbacks.ts";
-import { listedNameOf, toDiagnosis } from "../protocol/topic-admin.ts";
+import { hasStoredCursor, listedNameOf, toDiagnosis } from "../protocol/topic-admin.ts";
 import { httpGet } from "../transport/dial/http1-get.ts";
 import { dial } from "../transport/tables/node.ts";
 import type { Admin, AdminSubscriptions, PartitionBacklog, TopicDescription } from "./admin.ts";
@@ -15,7 +15,7 @@ import { advertisedMetricsUrl } from "./admin-address.ts";
 import { isLegacyBroker } from "./broker-version.ts";
 import type { AdminCalls } from "./calls.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
-import { resolveOwners } from "./owners.ts";
+import { type Owner, resolveOwners } from "./owners.ts";
 
 /** Brokers update the lag every 500 ms, so they have done so between two readings that are this far apart. */
 const readingIntervalMs = 1_000;
@@ -23,8 +23,9 @@ const readingIntervalMs = 1_000;
 /** Two readings of a partition's metrics. They are `undefined` if its owner's page does not show it. */
 type Readings = readonly [before: TopicSample | undefined, after: TopicSample | undefined];
 
-/** Each subscription's number of messages after its stored cursor, which lags behind the acknowledgements. */
-type StoredBacklogs = ReadonlyMap<string, number>;
+/** The owner's figure for each subscription. It is only an upper bound if `isExact` is false. */
+type ReportedBacklogs = ReadonlyMap<string, ReportedBacklog>;
+type ReportedBacklog = { readonly backlog: number; readonly isExact: boolean };
 
 export function createBacklogQuery(
   calls: AdminCalls,
@@ -78,19 +79,19 @@ export function createBacklogQuery(
     );
   }
 
-  async function readCursors({
+  async function queryOwners({
     topic,
     dispatch,
     subscriptions,
-  }: TopicDescription): Promise<Map<string, StoredBacklogs>> {
-    const backlogs = new Map<string, StoredBacklogs>();
-    for (const { topic: partition, invoke } of dispatch === "reliable" ? await resolveOwners(calls, topic) : []) {
+  }: TopicDescription): Promise<Map<string, ReportedBacklogs>> {
+    const owners = dispatch === "reliable" ? await resolveOwners(calls, topic) : [];
+    const backlogs = new Map<string, ReportedBacklogs>();
+    for (const owner of owners) {
       const entries = subscriptions.map(async (subscription) => {
-        const response = await invoke(explainConsumerStall, { topic: partition, subscription });
-        const { status, backlog } = toDiagnosis(response, subscription);
-        return status === "subscription_not_found" ? [] : [[subscription, backlog] as const];
+        const backlog = await queryBacklog(owner, subscription);
+        return backlog ? [[subscription, backlog] as const] : [];
       });
-      backlogs.set(partition, new Map((await Promise.all(entries)).flat()));
+      backlogs.set(owner.topic, new Map((await Promise.all(entries)).flat()));
     }
     return backlogs;
   }
@@ -120,7 +121,7 @@ export function createBacklogQuery(
     const hasCursors = !(await isLegacyBroker(calls, topic));
     const [metrics, cursors] = await Promise.allSettled([
       readMetrics(description, urls),
-      hasCursors ? readCursors(description) : undefined,
+      hasCursors ? queryOwners(description) : undefined,
     ]);
     // One source is enough, unless the caller has asked for the other.
     if (metrics.status === "rejected" && (!hasCursors || urls || closed.aborted)) {
@@ -130,28 +131,42 @@ export function createBacklogQuery(
       throw cursors.reason;
     }
     const readings = metrics.status === "fulfilled" ? metrics.value : undefined;
-    const stored = cursors.status === "fulfilled" ? cursors.value : undefined;
+    const reported = cursors.status === "fulfilled" ? cursors.value : undefined;
     return (await completeNames(description, readings?.values() ?? [])).flatMap((subscription) =>
       description.partitions.map(({ topic }) => ({
         topic,
         subscription,
-        ...toFigures(description, subscription, readings?.get(topic), stored?.get(topic)?.get(subscription)),
+        ...toFigures(description, subscription, readings?.get(topic), reported?.get(topic)?.get(subscription)),
       })),
     );
   };
+}
+
+async function queryBacklog({ topic, invoke }: Owner, subscription: string): Promise<ReportedBacklog | undefined> {
+  const request = { topic, subscription };
+  const { status, backlog } = toDiagnosis(await invoke(explainConsumerStall, request), subscription);
+  if (status === "subscription_not_found") {
+    return undefined;
+  }
+  // A listed name may be only the start of a name with a slash, for which the broker counts the whole log.
+  const isExact =
+    backlog === 0 ||
+    (await invoke(getSubscriptionFailurePolicy, request)).failurePolicy !== undefined ||
+    (await hasStoredCursor(invoke, topic, subscription));
+  return { backlog, isExact };
 }
 
 function toFigures(
   { dispatch }: TopicDescription,
   subscription: string,
   readings: Readings | undefined,
-  stored: number | undefined,
+  reported: ReportedBacklog | undefined,
 ): Omit<PartitionBacklog, "topic" | "subscription"> {
   const [before, after] = readings?.map((sample) => sample?.subscriptions.get(subscription)) ?? [];
   const published = readings?.[1]?.published;
-  const backlog = before && after && confirmedLag(before, after);
+  const backlog = reported?.isExact ? reported.backlog : before && after && confirmedLag(before, after);
   const estimates = [
-    stored,
+    reported?.backlog,
     after && dispatch === "reliable" ? estimatedLag(before ?? after, after) : undefined,
   ].flatMap((n) => n ?? []);
   return {

@@ -25,7 +25,7 @@ import { CallFailure } from "../transport/call-failure.ts";
 import { Unimplemented } from "../wire/code.ts";
 import type { RpcInvoker, RpcMethod } from "../wire/rpc.ts";
 import { adminAddressOf } from "./admin-address.ts";
-import { classifyAdminError, hasErrorCode } from "./errors.ts";
+import { classifyAdminError, hasErrorCode, redirectOf } from "./errors.ts";
 import { findLegacyAdminUrl } from "./legacy-port.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
 
@@ -36,6 +36,9 @@ export interface ClientApi {
   /** Aborts when the admin client closes. */
   readonly closed: AbortSignal;
 }
+
+/** Calls one broker with `invoke`, which follows no redirect. */
+export type Attempt<T> = (invoke: RpcInvoker, broker: { url: string; isRedirected: boolean }) => Promise<T>;
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {
@@ -55,6 +58,11 @@ export interface AdminCalls {
   ): Promise<MessageShape<O>>;
   /** Returns a function that makes unary calls with the client's `RpcMethod` descriptors. */
   createInvoker(resource: string, url?: string, signal?: AbortSignal): RpcInvoker;
+  /**
+   * Runs `attempt` against the broker at `url`, and again at each broker that a rejected call redirects to. `call` and
+   * `createInvoker` do this for a single request.
+   */
+  followRedirects<T>(resource: string, url: string | undefined, attempt: Attempt<T>, signal?: AbortSignal): Promise<T>;
   /** Resolves an address that a broker advertises to the URL to connect to. */
   resolveUrl(address: string): Promise<string>;
   /** Whether a broker responds at its advertised admin address. Unlike a call, a failure keeps the discovered URL. */
@@ -65,6 +73,8 @@ export interface AdminCalls {
 
 /** Interval between checks for idle connections, in milliseconds. */
 const sweepIntervalMs = 60_000;
+/** One is enough unless the topic is moving. More could be a cycle of brokers that disagree. */
+const maxRedirects = 3;
 
 export function createAdminCalls(options: ResolvedAdminOptions, createTransport: CreateTransport): AdminCalls {
   const { urls, tls, proxy, token, allowInsecure, mapBrokerUrl, timeoutMs } = options;
@@ -195,20 +205,47 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     discoveredUrl = undefined;
   }
 
-  const createInvoker: AdminCalls["createInvoker"] = (resource, url, signal) => async (rpc, request) => {
-    const adminUrl = url ?? (await getAdminUrl());
+  function createDirectInvoker(resource: string, url: string, signal: AbortSignal | undefined): RpcInvoker {
+    return (rpc, request) =>
+      call(rpc, request, resource, url, signal).catch((error: DanubeError) => {
+        // Rediscover the admin URL on the next call, because the broker may have been replaced or upgraded.
+        if (!signal?.aborted && !isBrokerResponse(error)) {
+          resetAdminUrl();
+        }
+        throw error;
+      });
+  }
+
+  /** Like `resolve`, but throws a `DanubeError`. */
+  function resolveForCall(address: string, sourceUrl: string, resource: string): string {
     try {
-      return await call(rpc, request, resource, adminUrl, signal);
-    } catch (error) {
-      // Rediscover the admin URL on the next call, because the broker may have been replaced or upgraded.
-      if (!signal?.aborted && !isBrokerResponse(error as DanubeError)) {
-        resetAdminUrl();
+      return resolve(address, sourceUrl);
+    } catch (reason) {
+      throw classifyAdminError("Routing", reason, resource).error;
+    }
+  }
+
+  const followRedirects: AdminCalls["followRedirects"] = async (resource, firstUrl, attempt, signal) => {
+    let url = firstUrl ?? (await getAdminUrl());
+    for (let redirects = 0; ; redirects++) {
+      try {
+        return await attempt(createDirectInvoker(resource, url, signal), { url, isRedirected: redirects > 0 });
+      } catch (error) {
+        const adminAddr = redirectOf(error);
+        if (adminAddr === undefined || redirects === maxRedirects) {
+          throw error;
+        }
+        // Without its scheme, the address gets that of the redirecting broker, so TLS is never downgraded.
+        url = resolveForCall(adminAddressOf({ adminAddr, brokerAddr: url }), url, resource);
       }
-      throw error;
     }
   };
 
+  const createInvoker: AdminCalls["createInvoker"] = (resource, url, signal) => (rpc, request) =>
+    followRedirects(resource, url, (invoke) => invoke(rpc, request), signal);
+
   return {
+    followRedirects,
     createInvoker,
     call: (method, request, resource, url, signal) =>
       createInvoker(resource, url, signal)(toRpcMethod(method), create(method.input, request)),
@@ -221,14 +258,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
         return false;
       }
     },
-    async resolveUrl(address) {
-      const sourceUrl = await getAdminUrl();
-      try {
-        return resolve(address, sourceUrl);
-      } catch (reason) {
-        throw classifyAdminError("ListBrokers", reason, "the cluster").error;
-      }
-    },
+    resolveUrl: async (address) => resolveForCall(address, await getAdminUrl(), "the cluster"),
     async close() {
       // A token function may have to store a rotated refresh token before the process exits.
       const renewal = credentials.pendingRenewal();
@@ -249,6 +279,7 @@ export function withSignal(calls: AdminCalls, signal: AbortSignal): AdminCalls {
     ...calls,
     call: (method, request, resource, url) => calls.call(method, request, resource, url, signal),
     createInvoker: (resource, url) => calls.createInvoker(resource, url, signal),
+    followRedirects: (resource, url, attempt) => calls.followRedirects(resource, url, attempt, signal),
   };
 }
 

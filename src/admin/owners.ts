@@ -1,4 +1,4 @@
-import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
+import { describeTopic, explainConsumerStall } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { partitionIndexOf, withoutPartition } from "../cluster/names/topic-name.ts";
 import { hasLoaded, opensLog } from "../cluster/operations/log-queries.ts";
 import { DanubeError } from "../errors.ts";
@@ -8,104 +8,103 @@ import { isStatusFailure } from "../transport/call-failure.ts";
 import { NotFound } from "../wire/code.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
 import type { TopicSummary } from "./admin.ts";
-import { adminAddressOf } from "./admin-address.ts";
-import { listRegisteredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";
-import { hasErrorCode } from "./errors.ts";
-import {
-  checkTopicName,
-  listTopics,
-  namespaceOf,
-  selectPartitions,
-  topicNotFoundError,
-  topicPropagationMs,
-} from "./find-topics.ts";
+import { hasErrorCode, ifDenied } from "./errors.ts";
+import { checkTopicName, listVisibleTopics, selectPartitions, topicNotFoundError } from "./find-topics.ts";
 
-/** How long to wait for a broker to load a topic that is assigned to it. */
+/** How long to wait for a topic to be assigned and loaded. */
 const loadTimeoutMs = 3_000;
 const pollMs = 100;
 
-/** A topic or partition, with a way to call its owner. Any other broker would respond from its own local log. */
-export interface OwnedPartition extends TopicSummary {
-  /** Number of partitions of the whole topic, or 0 if it is not partitioned. */
-  partitions: number;
+/** Only a topic's owner handles these calls, but other brokers do not redirect them. */
+const unredirectedCalls: readonly string[] = ["CreateProducer", "Subscribe", "Unsubscribe"];
+
+/** Calls the owner of a topic or partition. */
+export interface Owner {
+  topic: string;
   invoke: RpcInvoker;
   /** Like `invoke`, with `resource` instead of the topic name in error messages. */
   invokerFor(resource: string): RpcInvoker;
 }
 
+export interface OwnedPartition extends TopicSummary, Owner {
+  /** Number of partitions of the whole topic, or 0 if it is not partitioned. */
+  partitions: number;
+}
+
 /** Returns the topic, or its partitions in order, each with a function that calls its owner. */
 export async function resolveOwners(calls: AdminCalls, topic: string): Promise<OwnedPartition[]> {
   checkTopicName(topic);
-  const topics = await listTopics(calls, namespaceOf(topic));
+  const topics = await listVisibleTopics(calls, topic);
   const parts = selectPartitions(topic, topics);
   if (parts.length === 0) {
     throw topicNotFoundError(topic);
   }
   const whole = selectPartitions(withoutPartition(topic), topics);
   const partitions = (partitionIndexOf(whole.at(-1)?.topic ?? "") ?? -1) + 1;
-  const brokers = await listRegisteredBrokers(calls).catch((error) => {
-    // A standalone broker reports no topic owners, so the broker list is not needed in that case.
-    if (hasErrorCode(error, "PERMISSION_DENIED") && topics.every(({ broker }) => broker === undefined)) {
-      return [];
-    }
-    throw error;
-  });
+  return parts.map((part) => ({ ...part, partitions, ...ownerOf(calls, part.topic) }));
+}
 
-  async function findOwnerUrl({ topic: name, broker }: TopicSummary): Promise<string> {
-    // Brokers look up owners by substring, and may return the owner of the topic's dead-letter topic.
-    const isUnambiguous = !topics.some((other) => other.topic !== name && other.topic.includes(name));
-    if (broker === undefined) {
-      await sleep(topicPropagationMs);
-    }
-    const servesTopic = async (brokerId: string) =>
-      (await calls.call(TopicAdmin.method.listBrokerTopics, { brokerId }, name)).topics.some(
-        (info) => info.name === name,
-      );
-    for (const candidate of brokers) {
-      if (isUnambiguous && broker ? candidate.brokerId === broker : await servesTopic(candidate.brokerId)) {
-        return calls.resolveUrl(adminAddressOf(candidate));
-      }
-    }
-    throw new DanubeError("UNAVAILABLE", `no broker currently serves ${name}`);
+/** The first call that needs the owner finds it, and later calls start at that broker. */
+export function ownerOf(calls: AdminCalls, topic: string): Owner {
+  let ownerUrl: string | undefined;
+  function invokerFor(resource: string): RpcInvoker {
+    return (rpc, request) =>
+      calls.followRedirects(resource, ownerUrl, async (invoke, { url, isRedirected }) => {
+        if (opensLog(rpc) || unredirectedCalls.includes(rpc.name)) {
+          await waitUntilLoaded(invoke, topic, isRedirected);
+          ownerUrl = url;
+        }
+        return invoke(rpc, request);
+      });
   }
-
-  return Promise.all(
-    parts.map(async (part) => {
-      const url = brokers.length > 1 ? await findOwnerUrl(part) : undefined;
-      const isStandalone = url === undefined && part.broker === undefined;
-      function invokerFor(resource: string): RpcInvoker {
-        const invoke = calls.createInvoker(resource, url);
-        return isStandalone ? invoke : guardLog(invoke, part.topic);
-      }
-      return { ...part, partitions, invoke: invokerFor(part.topic), invokerFor };
-    }),
-  );
+  return { topic, invoke: invokerFor(topic), invokerFor };
 }
 
-/** Delays each call that opens the log until the broker has loaded the topic; see cluster/operations/log-queries.ts. */
-function guardLog(invoke: RpcInvoker, topic: string): RpcInvoker {
-  return async (rpc, request) => {
-    const deadline = now() + loadTimeoutMs;
-    while (opensLog(rpc) && !(await mayHaveLoaded(invoke, topic))) {
-      if (now() >= deadline) {
-        throw new DanubeError("UNAVAILABLE", `the assigned broker has not loaded ${topic}; the topic may be moving`);
-      }
-      await sleep(pollMs);
+/**
+ * Waits until the broker has loaded the topic, or rejects with its redirect. Brokers do not redirect while a topic has
+ * no owner, and a call would then open a second log; see cluster/operations/log-queries.ts.
+ */
+async function waitUntilLoaded(invoke: RpcInvoker, topic: string, isRedirected: boolean): Promise<void> {
+  for (const deadline = now() + loadTimeoutMs; !(await mayHaveLoaded(invoke, topic, isRedirected));) {
+    if (now() >= deadline) {
+      throw new DanubeError("UNAVAILABLE", `no broker currently serves ${topic}; the topic may be moving`);
     }
-    return invoke(rpc, request);
-  };
+    await sleep(pollMs);
+  }
 }
 
-/** Trusts the assignment if the token lacks the Lookup permission, or if the port serves only the admin API. */
-function mayHaveLoaded(invoke: RpcInvoker, topic: string): Promise<boolean> {
-  return hasLoaded(invoke, topic).catch((error: DanubeError) => {
-    if (error.code === "PERMISSION_DENIED" || error.code === "UNSUPPORTED") {
-      return true;
+/** Uses the best evidence that the token permits, because the call itself may need neither Lookup nor ManageTopic. */
+async function mayHaveLoaded(invoke: RpcInvoker, topic: string, isRedirected: boolean): Promise<boolean> {
+  const state = await lookUp(invoke, topic);
+  if (state === "loaded") {
+    return true;
+  }
+  // Without a subscription, this query redirects like the others, but opens no log.
+  const canManage = await invoke(explainConsumerStall, { topic }).then(() => true, ifDenied(false));
+  if (state === "unknown") {
+    return !canManage || (await hasOwner(invoke, topic));
+  }
+  // Only the call itself can obtain the redirect.
+  return state === "assigned" && !canManage && !isRedirected;
+}
+
+/** The state is unknown if the token lacks the Lookup permission, or if the port serves only the admin API. */
+async function lookUp(invoke: RpcInvoker, topic: string): Promise<"loaded" | "assigned" | "unassigned" | "unknown"> {
+  try {
+    return (await hasLoaded(invoke, topic)) ? "loaded" : "assigned";
+  } catch (error) {
+    if (hasErrorCode(error, "PERMISSION_DENIED") || hasErrorCode(error, "UNSUPPORTED")) {
+      return "unknown";
     }
-    if (isStatusFailure(error.cause) && error.cause.status === NotFound) {
-      return false;
+    const { cause } = error as DanubeError;
+    if (isStatusFailure(cause) && cause.status === NotFound) {
+      return "unassigned";
     }
     throw error;
-  });
+  }
+}
+
+async function hasOwner(invoke: RpcInvoker, name: string): Promise<boolean> {
+  return (await invoke(describeTopic, { name })).brokerId !== "";
 }

@@ -1,47 +1,122 @@
+import { type ConsumerRequest, closeConsumer, subscribe } from "../../gen/danube/danube_api_wire.ts";
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
+import {
+  explainConsumerStall,
+  getSubscriptionFailurePolicy,
+  listSubscriptions,
+  unsubscribe,
+} from "../../gen/danube_admin/danube_admin_wire.ts";
 import { DanubeError } from "../errors.ts";
-import { unlessAborted } from "../lib/abort.ts";
 import { detailsOf, withDetails } from "../lib/error-details.ts";
-import { timeLimit } from "../lib/timeout.ts";
 import { forgetSubscription } from "../protocol/subscription-epochs.ts";
-import type { TopicSummary } from "./admin.ts";
+import { hasConsumers, toDiagnosis } from "../protocol/topic-admin.ts";
 import { adminAddressOf } from "./admin-address.ts";
+import { isLegacyBroker } from "./broker-version.ts";
 import { listRegisteredBrokers } from "./brokers.ts";
-import { type AdminCalls, withSignal } from "./calls.ts";
-import { hasErrorCode } from "./errors.ts";
-import { listSubscriptionNames } from "./find-topics.ts";
-
-/** The time limit of `tryUnsubscribeAll`. A hung owner or a blocked topic never responds to Unsubscribe. */
-const baseLimitMs = 3_000;
-const limitPerPartitionMs = 100;
-/** Brokers close a connection on which more than 20 waiting calls are canceled. */
-const maxConcurrency = 8;
+import type { AdminCalls } from "./calls.ts";
+import { hasErrorCode, matchesBrokerMessage } from "./errors.ts";
+import { waitUntilListed } from "./find-topics.ts";
+import { type Owner, ownerOf } from "./owners.ts";
 
 /**
- * Deletes a subscription from one topic or partition. Only the topic's owner can do this, and other brokers respond
- * with an "active consumers" error. After that error, the call is retried on every broker.
+ * Deletes a subscription from one topic or partition. Resolves with `false` if it turns out not to exist.
+ *
+ * A broker deletes only a subscription that it has loaded, and otherwise reports "active consumers". That happens on
+ * every broker but the owner, and on the owner after a seek, a move or a restart.
  */
-export async function unsubscribeFrom(calls: AdminCalls, topic: string, subscription: string): Promise<void> {
-  const sendUnsubscribe = (url?: string) =>
-    calls.call(TopicAdmin.method.unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
+export async function unsubscribeFrom(calls: AdminCalls, topic: string, subscription: string): Promise<boolean> {
+  let existed = true;
   try {
-    await sendUnsubscribe();
+    await sendUnsubscribe(calls, topic, subscription);
   } catch (error) {
     if (!hasErrorCode(error, "EXCLUSIVE_CONSUMER")) {
       throw error;
     }
-    const brokers = await listRegisteredBrokers(calls).catch((reason) => {
-      throw hasErrorCode(reason, "PERMISSION_DENIED") ? withOwnerHint(error) : reason;
-    });
-    const candidates = brokers.length > 1 ? brokers : [];
-    // Only the owner can succeed, so there is no need to wait for a broker that is down.
-    await Promise.any(
-      candidates.map(async (broker) => sendUnsubscribe(await calls.resolveUrl(adminAddressOf(broker)))),
-    ).catch(({ errors }: AggregateError) => {
-      throw errors.find((reason) => !hasErrorCode(reason, "EXCLUSIVE_CONSUMER")) ?? error;
-    });
+    if (await isLegacyBroker(calls, topic)) {
+      await unsubscribeOnAnyBroker(calls, topic, subscription, error);
+    } else {
+      existed = await unsubscribeOnOwner(ownerOf(calls, topic), subscription);
+    }
   }
   forgetSubscription(topic, subscription);
+  return existed;
+}
+
+function sendUnsubscribe({ call }: AdminCalls, topic: string, subscription: string, url?: string): Promise<unknown> {
+  return call(TopicAdmin.method.unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
+}
+
+async function unsubscribeOnOwner(owner: Owner, subscription: string): Promise<boolean> {
+  const { topic } = owner;
+  const invoke = owner.invokerFor(`${subscription} on ${topic}`);
+  const request = { topic, subscription };
+  try {
+    await invoke(unsubscribe, request);
+    return true;
+  } catch (error) {
+    if (
+      !hasErrorCode(error, "EXCLUSIVE_CONSUMER") ||
+      hasConsumers(toDiagnosis(await invoke(explainConsumerStall, request), subscription))
+    ) {
+      throw error;
+    }
+  }
+  const { failurePolicy, subscriptionType } = await invoke(getSubscriptionFailurePolicy, request);
+  await loadSubscription(owner, subscription, subscriptionType as ConsumerRequest["subscriptionType"]);
+  await invoke(unsubscribe, request);
+  // A listed name without a policy was either created by a seek, or is the start of a name with a slash, which stays.
+  const isGone = async () => !(await invoke(listSubscriptions, { name: topic })).subscriptions.includes(subscription);
+  return failurePolicy !== undefined || waitUntilListed(isGone);
+}
+
+/**
+ * Makes the owner load a subscription, with a consumer that opens no stream and so receives nothing. The first consumer
+ * sets the type, which matters if another one connects before the deletion.
+ */
+async function loadSubscription(
+  { topic, invoke }: Owner,
+  subscription: string,
+  subscriptionType: ConsumerRequest["subscriptionType"],
+): Promise<void> {
+  // Unique, because a consumer with the name of another ends that one's stream.
+  const consumerName = `danube-js-unsubscribe-${crypto.randomUUID()}`;
+  const { consumerId } = await invoke(subscribe, {
+    topicName: topic,
+    subscription,
+    subscriptionType,
+    consumerName,
+  }).catch((cause: DanubeError) => {
+    const isDenied = matchesBrokerMessage(cause, /no binding grants/i);
+    if (!isDenied && cause.code !== "UNSUPPORTED") {
+      throw cause;
+    }
+    const problem = `cannot delete ${subscription} on ${topic}: the broker has not loaded it since a seek, a move or a restart`;
+    const requirement = isDenied ? "grant the Consume permission" : "connect to a port that also serves clients";
+    throw new DanubeError(cause.code, `${problem}; ${requirement}, or start and close a consumer first`, { cause });
+  });
+  // The deletion does not depend on this call, and the broker removes an idle consumer after 30 s anyway.
+  await invoke(closeConsumer, { consumerId }).catch(() => {});
+}
+
+/** Brokers before Danube 0.17 do not name the owner, so the call is repeated on all of them. */
+async function unsubscribeOnAnyBroker(
+  calls: AdminCalls,
+  topic: string,
+  subscription: string,
+  error: DanubeError,
+): Promise<void> {
+  const brokers = await listRegisteredBrokers(calls).catch((reason) => {
+    throw hasErrorCode(reason, "PERMISSION_DENIED") ? withOwnerHint(error) : reason;
+  });
+  const candidates = brokers.length > 1 ? brokers : [];
+  // Only the owner can succeed, so there is no need to wait for a broker that is down.
+  await Promise.any(
+    candidates.map(async (broker) =>
+      sendUnsubscribe(calls, topic, subscription, await calls.resolveUrl(adminAddressOf(broker))),
+    ),
+  ).catch(({ errors }: AggregateError) => {
+    throw errors.find((reason) => !hasErrorCode(reason, "EXCLUSIVE_CONSUMER")) ?? error;
+  });
 }
 
 /** Adds the partitions that have already lost the subscription to the error of a later one. */
@@ -57,41 +132,4 @@ export function withDeletedPartitions(error: unknown, deleted: readonly string[]
 function withOwnerHint({ code, message, cause, retryable }: DanubeError): DanubeError {
   const hint = "another broker may own the topic, but finding it requires the ManageBroker permission";
   return new DanubeError(code, `${message}; ${hint}`, { cause, retryable });
-}
-
-/**
- * Deletes as many subscriptions of `parts` as the brokers allow within a time limit. Never rejects. Returns the names
- * of the subscriptions that were deleted from at least one partition.
- */
-export async function tryUnsubscribeAll(adminCalls: AdminCalls, parts: readonly TopicSummary[]): Promise<string[]> {
-  const limit = timeLimit(baseLimitMs + limitPerPartitionMs * parts.length);
-  // Cancel late calls, which could otherwise delete a subscription of the next topic with this name.
-  const calls = withSignal(adminCalls, limit.signal);
-  const found: { topic: string; subscription: string }[] = [];
-  const removed = new Set<string>();
-  await tryEach(parts, limit.signal, async ({ topic }) => {
-    for (const subscription of await listSubscriptionNames(calls, [{ topic }])) {
-      found.push({ topic, subscription });
-    }
-  });
-  await tryEach(found, limit.signal, async ({ topic, subscription }) => {
-    await unsubscribeFrom(calls, topic, subscription);
-    removed.add(subscription);
-  });
-  limit.end();
-  return [...removed].sort();
-}
-
-/** Runs `action` on a few items at a time until `signal` aborts, and ignores failures. */
-async function tryEach<T>(items: readonly T[], signal: AbortSignal, action: (item: T) => Promise<void>): Promise<void> {
-  const remaining = items.values();
-  async function work(): Promise<void> {
-    for (const item of remaining) {
-      if (signal.aborted) {
-        return;
-      }
-      await unlessAborted(action(item), signal).catch(() => {});
-    }
-  }
-  await Promise.all(Array.from({ length: maxConcurrency }, work));
 }

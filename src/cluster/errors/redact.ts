@@ -1,18 +1,24 @@
 import { isError } from "../../lib/cross-realm.ts";
+import { detailsOf, withDetails } from "../../lib/error-details.ts";
 import { toPrintable } from "../../lib/safe-text.ts";
 import { CallFailure, copyWithMessage } from "../../transport/call-failure.ts";
 import { findCause, isConnectError } from "../../transport/error-causes.ts";
+import { FailedPrecondition } from "../../wire/code.ts";
 
 /** Redacts secrets from `text`. */
 export type Redactor = (text: string) => string;
 
 /**
- * Makes a failure safe to expose in errors, events and logs. Only the status and message of a response are kept.
- * Response metadata and Connect errors are dropped, because a server or proxy may echo request headers in the metadata,
- * including the token.
+ * Makes a failure safe to expose in errors, events and logs. Only the status, message and redirect of a response are
+ * kept. Other metadata and Connect errors are dropped, because a server or proxy may echo request headers in
+ * the metadata, including the token.
  */
 export function redact(failure: CallFailure, redactor: Redactor): CallFailure {
-  return redactChain([failure], failure, redactor);
+  const redacted = redactChain([failure], failure, redactor);
+  const redirectUrl = failure.status === FailedPrecondition && failure.metadata?.get("x-danube-owner-admin-addr");
+  return redirectUrl && isClean(redirectUrl, redactor)
+    ? withDetails(redacted, { ...detailsOf(redacted), redirectUrl })
+    : redacted;
 }
 
 /**

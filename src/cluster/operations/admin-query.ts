@@ -1,7 +1,7 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { detailsOf, type ErrorDetails, withDetails } from "../../lib/error-details.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { Internal, NotFound } from "../../wire/code.ts";
+import { FailedPrecondition, Internal, NotFound } from "../../wire/code.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Target } from "../connections/connection-pool.ts";
@@ -9,10 +9,15 @@ import { type Classifier, createClassifier, layoutHint } from "../errors/error-t
 import { checkLoaded, opensLog } from "./log-queries.ts";
 import { retryOnOwner } from "./owner-retry.ts";
 
+/** Matches the refusal of a broker that is not the topic's owner, or not the leader. */
+export const redirectPattern: RegExp = /is served by broker \d+/;
+
 // biome-ignore format: one rule per line
 const classify = /* @__PURE__ */ createClassifier<string>([
   { status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { status: NotFound, text: /cannot create|already exist/i, code: "TOPIC_CONFLICT", hint: layoutHint },
+  // The topic has moved since its lookup. A new lookup finds the owner even behind a proxy, unlike the redirect's URL.
+  { status: FailedPrecondition, text: redirectPattern, code: "UNAVAILABLE", action: "locate" },
   // The topic is moving between owners, or a leader election is in progress.
   { status: NotFound, code: "UNAVAILABLE", action: "locate" },
   { status: Internal, code: "UNAVAILABLE", action: "locate" },

@@ -1,16 +1,21 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { BrokerAdmin, NamespaceAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { namespaceOf } from "../state/metadata.ts";
+import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
+import { isBoundToBroker, localStorageWarning } from "./local-storage.ts";
+import { checkLeader } from "./routing.ts";
 
-export function registerBrokerAdmin(
-  router: ConnectRouter,
-  { broker, clusterContext, cluster, intercept }: AdminServiceOptions,
-): void {
-  const { metadata, standalone, dispatch } = clusterContext;
+export function registerBrokerAdmin(router: ConnectRouter, options: AdminServiceOptions): void {
+  const { clusterContext, cluster, intercept } = options;
+  const { metadata, standalone, dispatch, version } = clusterContext;
 
-  function cannotUnloadError(reason: string): ConnectError {
-    return new ConnectError(`Cannot unload broker: ${reason}`, Code.FailedPrecondition);
+  /** A broker that has stopped is still known. */
+  function checkKnown(brokerId: string): void {
+    const count = clusterContext.options.brokers ?? 1;
+    if (!Array.from({ length: count }, (_, index) => String(index)).includes(brokerId)) {
+      throw new ConnectError(`broker ${brokerId} is not part of this cluster`, Code.NotFound);
+    }
   }
 
   router.service(BrokerAdmin, {
@@ -30,27 +35,28 @@ export function registerBrokerAdmin(
       }),
     listNamespaces: (_, context) =>
       intercept("ListNamespaces", context, () => {
-        // Real brokers repeat a namespace for each of its topics.
-        const topicNamespaces = [...metadata.topics.keys()].map(namespaceOf);
+        // Old brokers repeat a namespace for each of its topics.
+        const topicNamespaces = hasFeature(version, "oldRouting") ? [...metadata.topics.keys()].map(namespaceOf) : [];
         return { namespaces: [...metadata.namespaces, ...topicNamespaces].sort() };
       }),
-    unloadBroker: ({ brokerId, namespacesInclude, dryRun }, context) =>
+    unloadBroker: ({ brokerId, dryRun }, context) =>
       intercept("UnloadBroker", context, async () => {
-        const otherBrokers = cluster.brokers().filter(({ index }) => String(index) !== brokerId);
-        if (cluster.brokers().length < 2) {
-          throw cannotUnloadError("single broker cluster detected.");
+        checkKnown(brokerId);
+        if (cluster.brokers().every(({ index }) => String(index) === brokerId || cluster.drained.has(index))) {
+          const message = "Cannot unload broker: no other active brokers available for reassignment.";
+          throw new ConnectError(message, Code.FailedPrecondition);
         }
-        if (otherBrokers.every(({ index }) => cluster.drained.has(index))) {
-          throw cannotUnloadError("no other active brokers available for reassignment.");
-        }
-        const records = [...metadata.topics.values()].filter(
-          ({ name, owner }) =>
-            String(owner) === brokerId &&
-            (namespacesInclude.length === 0 || namespacesInclude.includes(namespaceOf(name))),
-        );
+        const records = [...metadata.topics.values()].filter(({ owner }) => String(owner) === brokerId);
+        const bound = records.filter((record) => isBoundToBroker(clusterContext, record)).map(({ name }) => name);
         const total = records.length;
         if (dryRun) {
-          return { total, pending: total };
+          const warnings = bound.map((name) => `${name}: stored messages stay on broker ${brokerId} (local storage)`);
+          return { total, pending: total, warnings };
+        }
+        if (bound.length > 0) {
+          const problem = `${bound.length} reliable topic(s) would move without their stored messages: ${bound.join(", ")}.`;
+          const message = `${problem} ${localStorageWarning} Run again with --force to unload anyway.`;
+          throw new ConnectError(message, Code.FailedPrecondition);
         }
         cluster.drained.add(Number(brokerId));
         const movable = dispatch.faults.has("unload-skips-similar-names")
@@ -62,15 +68,17 @@ export function registerBrokerAdmin(
       }),
     activateBroker: ({ brokerId }, context) =>
       intercept("ActivateBroker", context, () => {
+        checkKnown(brokerId);
         cluster.drained.delete(Number(brokerId));
         return { success: true };
       }),
     getClusterBalance: (_, context) =>
       intercept("GetClusterBalance", context, () => {
         if (standalone) {
-          throw new ConnectError("cluster balance not available in standalone/edge mode", Code.Unimplemented);
+          throw new ConnectError("cluster balance is not available in standalone or edge mode", Code.Unimplemented);
         }
-        const hasRanking = broker.index === cluster.membership.leader() && cluster.membership.hasRanking();
+        checkLeader(options, "cluster balance");
+        const hasRanking = cluster.membership.hasRanking();
         return { brokers: hasRanking ? cluster.brokers().map(({ index }) => ({ brokerId: BigInt(index) })) : [] };
       }),
   });

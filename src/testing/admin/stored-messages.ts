@@ -1,20 +1,18 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import type { LogEntry } from "../consumers/stored-message.ts";
+import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
+import { checkOwner, checkReadable } from "./routing.ts";
 
 const deadLetterAttributePattern =
   /^x-(original-(topic|subscription|topic-offset|producer-id|broker-addr)|poison-policy|delivery-attempt|failure-reason)$/;
 
 const seekPageSize = 1_000;
 
-/**
- * Registers the RPCs of Danube 0.17 that read a topic's log. A broker that does not serve the topic sees an empty log.
- */
-export function registerStoredMessages(
-  router: ConnectRouter,
-  { broker, clusterContext, intercept }: AdminServiceOptions,
-): void {
+/** Registers the RPCs that read a topic's log. While the topic has no owner, a broker sees an empty log. */
+export function registerStoredMessages(router: ConnectRouter, options: AdminServiceOptions): void {
+  const { broker, clusterContext, intercept } = options;
   const { method } = TopicAdmin;
   const { faults } = clusterContext.dispatch;
   /**
@@ -23,6 +21,7 @@ export function registerStoredMessages(
   const cached = new WeakSet<LogEntry>();
 
   function read(topic: string, from: bigint | number, count: number): LogEntry[] {
+    checkReadable(options, topic);
     const log = broker.openLog(topic);
     const first = log[Number(from)];
     if (faults.has("cold-reads-give-up") && first && first !== log.at(-1) && !cached.has(first)) {
@@ -57,6 +56,7 @@ export function registerStoredMessages(
   );
   router.rpc(method.getTopicTimeRange, ({ name: topic }, context) =>
     intercept("GetTopicTimeRange", context, () => {
+      checkReadable(options, topic);
       const last = broker.openLog(topic).at(-1);
       if (!last) {
         return { topic };
@@ -69,6 +69,7 @@ export function registerStoredMessages(
   );
   router.rpc(method.seekSubscription, ({ topic, subscription, toOffset, toTimestampNs: time }, context) =>
     intercept("SeekSubscription", context, () => {
+      checkOwner(options, topic);
       const loadedTopic = broker.loadedTopics.get(topic);
       if (toOffset === undefined && time === undefined) {
         throw new ConnectError("must specify either to_offset or to_timestamp_ns", Code.InvalidArgument);
@@ -86,7 +87,14 @@ export function registerStoredMessages(
     intercept("ReplayDlq", context, async () => {
       const policy = clusterContext.metadata.topics.get(topic)?.policies.get(subscription)?.policy;
       const source = dlqTopic || policy?.deadLetterTopic || `${topic}/${subscription}-dlq`;
-      const deadLetters = read(source, startOffset, Math.min(maxMessages || 100, 1_000));
+      // Old brokers replay the dead letters of every subscription.
+      const isRequested = ({ message: { attributes } }: LogEntry) =>
+        hasFeature(clusterContext.version, "oldConsumers") ||
+        ((attributes["x-original-subscription"] ?? subscription) === subscription &&
+          (attributes["x-original-topic"] ?? topic) === topic);
+      const deadLetters = read(source, startOffset, Number.POSITIVE_INFINITY)
+        .filter(isRequested)
+        .slice(0, Math.min(maxMessages || 100, 1_000));
       for (const { message } of deadLetters) {
         const { payload, routingKey: key, producerName: producer, schemaId, schemaVersion } = message;
         const attributes = {

@@ -1,34 +1,22 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { SubscriptionPoisonPolicy as Poison, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { resolvePolicy } from "../consumers/failure-policy.ts";
+import { listSubscriptionNames, setFailurePolicy, setWindow } from "../state/subscriptions.ts";
 import { publishDeadLetter } from "../topics/dead-letters.ts";
 import type { Topic } from "../topics/topic.ts";
 import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
+import { checkOwner } from "./routing.ts";
 
-export function registerSubscriptions(
-  router: ConnectRouter,
-  { broker, clusterContext, intercept }: AdminServiceOptions,
-): void {
-  const { metadata, dispatch } = clusterContext;
+const maxWindow = 10_000;
 
-  const deduplicatesNames = hasFeature(clusterContext.version, "adminOnClientPort");
-
-  /**
-   * Lists a topic's subscription names as real brokers do. Each name loses one leading slash, and is truncated at the
-   * next. Before Danube 0.17, a name is also repeated for each metadata record of the subscription.
-   */
-  function listSubscriptionNames(name: string): string[] {
-    const record = metadata.topics.get(name);
-    const fullNames = record
-      ? [...record.policies.keys(), ...record.usedSubscriptions, ...record.storedCheckpoints]
-      : [];
-    const names = fullNames.map((fullName) => fullName.replace(/^\//, "").replace(/\/.*/s, "")).sort();
-    return deduplicatesNames ? [...new Set(names)] : names;
-  }
+export function registerSubscriptions(router: ConnectRouter, options: AdminServiceOptions): void {
+  const { broker, clusterContext, intercept } = options;
+  const { metadata, dispatch, version } = clusterContext;
+  const listNames = (topic: string) => listSubscriptionNames(metadata.topics.get(topic), version);
 
   function backlogOf(topic: Topic, subscription: string): number {
-    if (hasFeature(clusterContext.version, "cursorTimer")) {
+    if (hasFeature(version, "cursorTimer")) {
       return topic.unackedMessages(subscription)?.length ?? topic.log.length;
     }
     // Brokers store the last acknowledged offset, which cannot be below 0.
@@ -38,18 +26,24 @@ export function registerSubscriptions(
 
   /** Builds the ExplainConsumerStall response, without the real broker's human-readable suggestions. */
   function explainStall(name: string, subscription: string) {
-    if (!listSubscriptionNames(name).includes(subscription)) {
+    checkOwner(options, name);
+    if (!listNames(name).includes(subscription)) {
       return { status: "subscription_not_found", diagnosis: "The topic has no subscription with this name." };
     }
     broker.openLog(name);
     const topic = broker.loadedTopics.get(name);
-    const consumers = topic?.subscriptions.get(subscription)?.consumers ?? [];
+    const loaded = topic?.subscriptions.get(subscription);
+    const consumers = loaded?.consumers ?? [];
     const consumerCount = consumers.filter((consumer) => consumer.isAttached()).length;
     const backlog = topic ? backlogOf(topic, subscription) : 0;
     if (backlog === 0) {
       return { status: "caught_up", consumerCount: BigInt(consumerCount), diagnosis: "All messages are acknowledged." };
     }
-    const inFlight = consumerCount === 0 ? 0 : Math.min(backlog, dispatch.maxUnacked);
+    // Old brokers only estimate the messages in flight.
+    const delivered = hasFeature(version, "oldConsumers")
+      ? Math.min(backlog, dispatch.maxUnacked)
+      : (loaded?.inFlightCount() ?? 0);
+    const inFlight = consumerCount === 0 ? 0 : delivered;
     return {
       status: consumerCount === 0 ? "no_active_consumers" : "backlogged_or_stalled",
       consumerCount: BigInt(consumerCount),
@@ -62,7 +56,7 @@ export function registerSubscriptions(
 
   const { method } = TopicAdmin;
   router.rpc(method.listSubscriptions, ({ name }, context) =>
-    intercept("ListSubscriptions", context, () => ({ subscriptions: listSubscriptionNames(name) })),
+    intercept("ListSubscriptions", context, () => ({ subscriptions: listNames(name) })),
   );
   router.rpc(method.unsubscribe, ({ topic: name, subscription }, context) =>
     intercept("Unsubscribe", context, async () => {
@@ -95,7 +89,7 @@ export function registerSubscriptions(
         throw new ConnectError(message, Code.InvalidArgument);
       }
       const publish = publishDeadLetter.bind(undefined, clusterContext, subscription);
-      record.policies.set(subscription, resolvePolicy(failurePolicy, dispatch.redelivery, publish));
+      setFailurePolicy(record, subscription, resolvePolicy(failurePolicy, dispatch.redelivery, publish));
       return { success: true };
     }),
   );
@@ -107,7 +101,30 @@ export function registerSubscriptions(
       return { ...(resolved && { failurePolicy: resolved.policy }), subscriptionType };
     }),
   );
-  if (hasFeature(clusterContext.version, "adminOnClientPort")) {
+  router.rpc(method.setSubscriptionDispatchConfig, ({ topic, subscription, dispatchConfig }, context) =>
+    intercept("SetSubscriptionDispatchConfig", context, () => {
+      if (!dispatchConfig) {
+        throw new ConnectError("dispatch_config is required", Code.InvalidArgument);
+      }
+      const { maxUnackedMessages } = dispatchConfig;
+      if (maxUnackedMessages < 1 || maxUnackedMessages > maxWindow) {
+        throw new ConnectError(`max_unacked_messages must be between 1 and ${maxWindow}`, Code.InvalidArgument);
+      }
+      // Real brokers do not check that the topic exists.
+      const record = metadata.topics.get(topic);
+      if (record) {
+        setWindow(record, subscription, maxUnackedMessages);
+      }
+      return { success: true };
+    }),
+  );
+  router.rpc(method.getSubscriptionDispatchConfig, ({ topic, subscription }, context) =>
+    intercept("GetSubscriptionDispatchConfig", context, () => {
+      const maxUnackedMessages = metadata.topics.get(topic)?.windows.get(subscription);
+      return maxUnackedMessages === undefined ? {} : { dispatchConfig: { maxUnackedMessages } };
+    }),
+  );
+  if (hasFeature(version, "adminOnClientPort")) {
     router.rpc(method.explainConsumerStall, ({ topic, subscription }, context) =>
       intercept("ExplainConsumerStall", context, () => ({ topic, subscription, ...explainStall(topic, subscription) })),
     );

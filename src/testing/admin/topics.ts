@@ -1,13 +1,24 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
-import { DispatchStrategy, TopicAdmin, type TopicInfo } from "../../../gen/danube_admin/danube_admin_pb.ts";
+import {
+  DispatchStrategy,
+  type NewTopicRequest,
+  type PartitionedTopicRequest,
+  TopicAdmin,
+  type TopicInfo,
+  type TopicResponse,
+} from "../../../gen/danube_admin/danube_admin_pb.ts";
+import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { sleep } from "../../lib/timers.ts";
 import type { Plain } from "../../wire/message.ts";
-import { resolveIntent } from "../state/intents.ts";
+import { describeIntent, resolveIntent } from "../state/intents.ts";
 import { isAssignedTo, type TopicRecord } from "../state/metadata.ts";
+import { listSubscriptionNames } from "../state/subscriptions.ts";
 import { addTopic, checkFullName, partitionsOf } from "../topics/create-topic.ts";
 import { canCreationRace, createWithoutLock } from "../topics/creation-race.ts";
 import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
+import { isBoundToBroker, localStorageWarning } from "./local-storage.ts";
+import { checkExists } from "./routing.ts";
 import { registerStoredMessages } from "./stored-messages.ts";
 import { registerSubscriptions } from "./subscriptions.ts";
 
@@ -15,6 +26,7 @@ import { registerSubscriptions } from "./subscriptions.ts";
 const codeDescriptions: { readonly [code in Code]?: string } = {
   [Code.InvalidArgument]: "Client specified an invalid argument",
   [Code.AlreadyExists]: "Some entity that we attempted to create already exists",
+  [Code.Internal]: "Internal error",
   [Code.Unavailable]: "The service is currently unavailable",
 };
 
@@ -24,28 +36,35 @@ const partitionDeletionMs = 40;
 const maxDelayedDeletions = 5;
 
 export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceOptions): void {
-  const { clusterContext, cluster, intercept } = options;
-  const { metadata, standalone } = clusterContext;
+  const { broker, clusterContext, cluster, intercept } = options;
+  const { metadata, standalone, version } = clusterContext;
+  const isOld = hasFeature(version, "oldRouting");
+
+  const ownerIdOf = (name: string) => String(standalone ? broker.index : (metadata.findBroker(name) ?? ""));
 
   function toTopicInfo(
-    { name, reliable }: TopicRecord,
-    brokerId = String(metadata.findBroker(name) ?? ""),
+    { name, reliable }: Pick<TopicRecord, "name" | "reliable">,
+    brokerId = standalone && isOld ? "" : ownerIdOf(name),
   ): Plain<TopicInfo> {
     return { name, brokerId, delivery: reliable ? "Reliable" : "NonReliable" };
   }
 
+  /** Binds each topic to `schemaSubject` after it is created, so an unknown subject leaves an unbound topic. */
   async function create(
     names: readonly string[],
-    dispatch: DispatchStrategy,
-    intentName = "",
-  ): Promise<{ success: true }> {
-    const intent = hasFeature(clusterContext.version, "intents") ? resolveIntent(intentName) : undefined;
-    const reliable = dispatch === DispatchStrategy.Reliable || intent?.reliable === true;
+    { dispatchStrategy, intent: intentName = "" }: NewTopicRequest | PartitionedTopicRequest,
+    schemaSubject?: string,
+  ): Promise<Plain<TopicResponse>> {
+    const intent = hasFeature(version, "intents") ? resolveIntent(intentName) : undefined;
+    const reliable = dispatchStrategy === DispatchStrategy.Reliable || intent?.reliable === true;
     for (const name of names) {
       try {
         checkFullName(clusterContext, name);
         if (metadata.topics.has(name)) {
           throw new ConnectError(`Topic '${name}' already exists`, Code.AlreadyExists);
+        }
+        if (metadata.deletingTopics.has(name)) {
+          throw new ConnectError(`topic ${name} is still being deleted, retry in a moment`, Code.Unavailable);
         }
         const add = () => clusterContext.assignTopic(addTopic(clusterContext, name, reliable, intent));
         if (canCreationRace(clusterContext, name)) {
@@ -53,13 +72,27 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
         } else {
           add();
         }
+        metadata.schemaBindings.bindNewTopic(name, schemaSubject);
       } catch (error) {
         const { code, rawMessage } = ConnectError.from(error);
         const reason = `code: '${codeDescriptions[code] ?? Code[code]}', message: "${rawMessage}"`;
         throw new ConnectError(`Unable to create the topic ${name} due to ${reason}`, Code.NotFound);
       }
     }
-    return { success: true };
+    return { success: true, warnings: isBoundToBroker(clusterContext, { reliable }) ? [localStorageWarning] : [] };
+  }
+
+  /** Like a real broker, describes a base name as a non-reliable topic without subscriptions. */
+  function describe(name: string) {
+    checkExists(metadata, name);
+    const record = metadata.topics.get(name);
+    const schemaSubject = metadata.schemaBindings.get(name)?.subject;
+    return {
+      ...toTopicInfo({ name, reliable: record?.reliable ?? false }, ownerIdOf(name)),
+      subscriptions: listSubscriptionNames(record, version),
+      ...(record?.intent && { intent: describeIntent(record.intent, name) }),
+      ...(schemaSubject !== undefined && { schemaSubject }),
+    };
   }
 
   /**
@@ -77,11 +110,26 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     }
   }
 
-  async function removeFromCluster(name: string): Promise<void> {
+  async function removeExactly(name: string): Promise<void> {
+    if (withoutPartition(name) !== name) {
+      throw partitionDeletionError(name);
+    }
+    const names = metadata.namesWithPrefix(name).filter((topic) => withoutPartition(topic) === name);
+    if (names.length === 0) {
+      throw new Error(`Unable to find topic: ${name}`);
+    }
+    for (const [index, topic] of names.entries()) {
+      if (!standalone && index > 0 && index <= maxDelayedDeletions) {
+        await sleep(partitionDeletionMs);
+      }
+      remove(topic);
+    }
+  }
+
+  /** The deletion of an old cluster. */
+  async function removeByPrefix(name: string): Promise<void> {
     if (name.includes("-part-")) {
-      throw new Error(
-        `Cannot delete individual partition '${name}'. Delete the base topic instead (e.g., if partition is '/default/mytopic-part-0', delete '/default/mytopic').`,
-      );
+      throw partitionDeletionError(name);
     }
     // The prefix match also finds the partitions of other topics whose names start with `name`.
     const partitions = metadata.namesWithPrefix(name).filter((topic) => topic !== name && topic.includes("-part-"));
@@ -116,18 +164,27 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
       return { topics: records.map((record) => toTopicInfo(record, brokerId)) };
     }),
   );
-  router.rpc(method.createTopic, ({ name, dispatchStrategy, intent }, context) =>
-    intercept("CreateTopic", context, () => create([name], dispatchStrategy, intent)),
+  router.rpc(method.describeTopic, ({ name }, context) => intercept("DescribeTopic", context, () => describe(name)));
+  router.rpc(method.createTopic, (request, context) =>
+    intercept("CreateTopic", context, () => create([request.name], request, request.schemaSubject)),
   );
-  router.rpc(method.createPartitionedTopic, ({ baseName, partitions, dispatchStrategy, intent }, context) =>
-    intercept("CreatePartitionedTopic", context, () =>
-      create(partitionsOf(baseName, partitions), dispatchStrategy, intent),
-    ),
+  router.rpc(method.createPartitionedTopic, (request, context) =>
+    intercept("CreatePartitionedTopic", context, async () => {
+      const { baseName, partitions, schemaSubject } = request;
+      const problem =
+        schemaSubject === undefined ? undefined : metadata.schemaBindings.findSubjectProblem(schemaSubject);
+      if (problem !== undefined) {
+        throw new ConnectError(problem, Code.FailedPrecondition);
+      }
+      const response = await create(partitionsOf(baseName, partitions), request);
+      metadata.schemaBindings.bindNewTopic(baseName, schemaSubject);
+      return response;
+    }),
   );
   router.rpc(method.deleteTopic, ({ name }, context) =>
     intercept("DeleteTopic", context, async () => {
       try {
-        await (standalone ? remove : removeFromCluster)(name);
+        await (isOld && !standalone ? removeByPrefix : removeExactly)(name);
         return { success: true };
       } catch (error) {
         throw new ConnectError(`Unable to delete the topic ${name} due to ${(error as Error).message}`, Code.NotFound);
@@ -145,6 +202,12 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
           Code.FailedPrecondition,
         );
       }
+      const record = metadata.topics.get(name);
+      if (record && isBoundToBroker(clusterContext, record)) {
+        const problem = `Unloading ${name} would leave its stored messages behind.`;
+        const message = `${problem} ${localStorageWarning} Run again with --force to unload anyway.`;
+        throw new ConnectError(message, Code.FailedPrecondition);
+      }
       const brokerIndex = metadata.findBroker(name);
       if (brokerIndex === undefined) {
         throw new ConnectError(`Unable to unload the topic ${name} due to Unable to find topic`, Code.NotFound);
@@ -152,7 +215,6 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
       // The lookup may have found another topic's broker, in which case nothing happens.
       const isTarget = (record: TopicRecord) => record.name === name && isAssignedTo(record, brokerIndex);
       const orphan = [...metadata.orphanedTopics].find(isTarget);
-      const record = metadata.topics.get(name);
       if (orphan) {
         metadata.orphanedTopics.delete(orphan);
         cluster.remove(orphan);
@@ -164,7 +226,13 @@ export function registerTopicAdmin(router: ConnectRouter, options: AdminServiceO
     }),
   );
   registerSubscriptions(router, options);
-  if (hasFeature(clusterContext.version, "adminOnClientPort")) {
+  if (hasFeature(version, "adminOnClientPort")) {
     registerStoredMessages(router, options);
   }
+}
+
+function partitionDeletionError(name: string): Error {
+  return new Error(
+    `Cannot delete individual partition '${name}'. Delete the base topic instead (e.g., if partition is '/default/mytopic-part-0', delete '/default/mytopic').`,
+  );
 }

@@ -5,6 +5,7 @@ type IntentName = NonNullable<NewTopicOptions["intent"]>;
 
 /** The settings that brokers derive from the intent of a new topic. */
 export interface IntentSettings {
+  readonly name: IntentName;
   readonly reliable: boolean;
   /** Maximum number of redeliveries of a failed message. */
   readonly maxRedeliveries: number;
@@ -16,7 +17,7 @@ export interface IntentSettings {
   readonly hasDeadLetters: boolean;
 }
 
-const intents: Readonly<Record<IntentName, IntentSettings & { aliases: string }>> = {
+const intents: Readonly<Record<IntentName, Omit<IntentSettings, "name"> & { aliases: string }>> = {
   realtime: {
     reliable: false,
     maxRedeliveries: 0,
@@ -62,5 +63,16 @@ export function resolveIntent(input: string): IntentSettings | undefined {
     const reason = `unknown stream intent '${normalized}' (expected: ${intentNames.join(", ")})`;
     throw new ConnectError(`invalid stream intent: ${reason}`, Code.InvalidArgument);
   }
-  return intents[name];
+  return { name, ...intents[name] };
+}
+
+/** Returns the summary that DescribeTopic reports. */
+export function describeIntent(intent: IntentSettings, topic: string): string {
+  const { name, reliable, maxRedeliveries, firstDelayMs, hasDeadLetters } = intent;
+  if (!reliable) {
+    return `${name} (delivery=non_reliable, in_memory)`;
+  }
+  const sync = name === "event_stream" ? "os_cache_flush" : "fsync_batch";
+  const poison = hasDeadLetters ? `dead_letter, dlq=${topic}-dlq` : "block, dlq=none";
+  return `${name} (delivery=reliable, wal_sync=${sync}, max_retries=${maxRedeliveries}, backoff_ms=${firstDelayMs}, poison_policy=${poison})`;
 }

@@ -15,7 +15,7 @@ const optionNames = [
   "generation", "brokers", "mode", "port", "host", "advertisedHost", "enforceExclusive", "proxy", "connectUrl",
   "namespaces", "autoCreateTopics", "maxProducersPerTopic", "maxMessageSize", "tls", "tokens", "apiKeys", "failoverMs", "loadMs",
   "maxSubscriptionsPerTopic", "maxConsumersPerTopic", "maxConsumersPerSubscription", "maxUnackedMessages", "redeliveryMs", "faults",
-  "adminPort", "web", "metrics",
+  "adminPort", "web", "metrics", "storage",
 ] as const satisfies (keyof BrokerOptions)[];
 
 /** Validated {@link BrokerOptions}, with defaults applied. */
@@ -55,6 +55,7 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
   const supportsStandalone = hasFeature(version, "standalone");
   const { mode = supportsStandalone && count === 1 ? "standalone" : "cluster" } = options;
   checkOneOf("mode", mode, ["standalone", "cluster"]);
+  checkOneOf("storage", options.storage ?? "shared", ["shared", "local"]);
   if (mode === "standalone" && !supportsStandalone) {
     throw optionError("mode", `must be "cluster": Danube ${version} does not support standalone mode`);
   }

@@ -1,0 +1,52 @@
+// Which broker answers an admin request. Every generation that has these RPCs redirects like Danube 0.23.
+import { Code, ConnectError } from "@connectrpc/connect";
+import { type ClusterMetadata, isAssignedTo } from "../state/metadata.ts";
+import type { AdminServiceOptions } from "./cluster.ts";
+
+/** Throws a redirect if another broker owns the topic. While it has no owner, every broker answers. */
+export function checkOwner(options: AdminServiceOptions, topic: string): void {
+  const record = options.clusterContext.metadata.topics.get(topic);
+  if (record?.owner !== undefined && !record.isMoving && !isAssignedTo(record, options.broker.index)) {
+    throw redirectError(options, `topic ${topic}`, record.owner);
+  }
+}
+
+/** Throws a redirect if another broker is the leader. `subject` describes the request. */
+export function checkLeader(options: AdminServiceOptions, subject: string): void {
+  const leader = options.cluster.membership.leader();
+  if (leader === undefined) {
+    const message = `${subject} needs the cluster leader, and none is confirmed right now. Try again.`;
+    throw new ConnectError(message, Code.Unavailable);
+  }
+  if (leader !== options.broker.index) {
+    throw redirectError(options, subject, leader);
+  }
+}
+
+/** Throws unless the topic has a log of its own, which this broker may read. */
+export function checkReadable(options: AdminServiceOptions, topic: string): void {
+  const { metadata } = options.clusterContext;
+  checkExists(metadata, topic);
+  if (!metadata.topics.has(topic)) {
+    const message = `${topic} is a partitioned topic: read one of its partitions, for example ${topic}-part-0`;
+    throw new ConnectError(message, Code.FailedPrecondition);
+  }
+  checkOwner(options, topic);
+}
+
+/** Throws unless `topic` is a topic, a partition or the base name of partitions. */
+export function checkExists(metadata: ClusterMetadata, topic: string): void {
+  if (metadata.partitionsOf(topic).length === 0) {
+    throw new ConnectError(`topic ${topic} does not exist`, Code.NotFound);
+  }
+}
+
+function redirectError({ cluster }: AdminServiceOptions, subject: string, brokerIndex: number): ConnectError {
+  const url = cluster.brokers().find(({ index }) => index === brokerIndex)?.adminUrl;
+  const fact = `${subject} is served by broker ${brokerIndex}`;
+  return url === undefined
+    ? new ConnectError(`${fact}, which has no registered admin endpoint`, Code.FailedPrecondition)
+    : new ConnectError(`${fact}: send the request to its admin endpoint ${url}`, Code.FailedPrecondition, {
+        "x-danube-owner-admin-addr": url,
+      });
+}
