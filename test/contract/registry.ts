@@ -290,7 +290,7 @@ export const registryCallCases: Case[] = [
           () => schemas.validationPolicy("/default/t", { policy: "warn", payloadValidation: 1 as never }),
         ],
         ["subject", () => schemas.configureTopic("/default/t", { policy: "warn" } as never)],
-        ["topic", () => schemas.topicConfig("no-slash")],
+        ["topic", () => schemas.topicConfig("no spaces")],
       ];
       for (const [option, call] of invalidCases) {
         const error = await rejection(call());
