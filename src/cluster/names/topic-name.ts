@@ -1,3 +1,4 @@
+import { utf8 } from "../../lib/bytes.ts";
 import { checkString } from "../../lib/check.ts";
 import { optionError, withDetails } from "../../lib/error-details.ts";
 
@@ -57,6 +58,25 @@ export function checkTopic(topic: unknown): asserts topic is string {
 
 export function invalidTopicError(topic: string, format: string): TypeError {
   return optionError("topic", `must be ${format}, not ${JSON.stringify(topic.slice(0, 200))}`);
+}
+
+/** The limit of common file systems. */
+const maxFileNameBytes = 255;
+
+/**
+ * Rejects a name that is too long for a reliable topic. Brokers would create such a topic, but could never load it,
+ * because they name a directory after its namespace, and one after the rest of its name, with `%2F` for each slash.
+ */
+export function checkStorable(topic: string, partitions: number | undefined): void {
+  const longest = partitions === undefined ? topic : partitionName(topic, partitions - 1);
+  const [, namespace = "", ...segments] = longest.split("/");
+  const bytes = Math.max(utf8.encode(namespace).length, utf8.encode(segments.join("%2F")).length);
+  if (bytes > maxFileNameBytes) {
+    throw optionError(
+      "topic",
+      `is too long for a reliable topic: brokers would need a directory name of ${bytes} bytes, and the limit is ${maxFileNameBytes}; use a shorter name`,
+    );
+  }
 }
 
 /** Returns the namespace in a canonical topic name. */

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { parseTopic, parseTopicOrPartition } from "../../../src/cluster/names/topic-name.ts";
+import { resolveProducerOptions } from "../../../src/producer/options.ts";
 import { thrown } from "../../support/outcomes.ts";
 
 test.each([
@@ -71,4 +72,19 @@ test.each([
 test.each([" x", "-part-0"])("truncates a 1 MB name that ends in %j in the error message", (ending) => {
   const error = thrown(() => parseTopic("x".repeat(1_000_000) + ending)) as Error;
   expect(error.message.length).toBeLessThan(500);
+});
+
+test.each([
+  ["letters", (bytes: number) => "x".repeat(bytes), undefined],
+  ["non-ASCII letters", (bytes: number) => `${"é".repeat(100)}${"x".repeat(bytes - 200)}`, undefined],
+  ["a further segment", (bytes: number) => `/default/a/${"x".repeat(bytes - 4)}`, undefined],
+  ["a long namespace", (bytes: number) => `/${"x".repeat(bytes)}/a`, undefined],
+  ["10 partitions", (bytes: number) => "x".repeat(bytes - 7), 10],
+  ["11 partitions", (bytes: number) => "x".repeat(bytes - 8), 11],
+])("only a reliable topic with %s is limited to a directory name of 255 bytes", (_, nameOf, partitions) => {
+  const resolve = (bytes: number, dispatch: "reliable" | "non-reliable") => () =>
+    resolveProducerOptions({ topic: nameOf(bytes), partitions, dispatch }, { createTimeoutMs: 1, sendTimeoutMs: 1 });
+  expect(resolve(255, "reliable")).not.toThrow();
+  expect(resolve(256, "reliable")).toThrow("a directory name of 256 bytes");
+  expect(resolve(256, "non-reliable")).not.toThrow();
 });
