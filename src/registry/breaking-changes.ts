@@ -16,8 +16,6 @@ type History = Pick<Schemas, "latest" | "versions" | "get">;
 
 /** A definition that is about to be registered. */
 export interface Candidate extends Definition, Pick<Schema<never, unknown>, "isSame"> {
-  /** A form of the definition with details that the registered one lacks. Default: `definition`. */
-  readonly comparable?: string | undefined;
   /** Whether producers need their exact definition to be registered. `undefined` if that is unknown. */
   readonly exact?: boolean | undefined;
   /** The option that skips this check, if the caller has one. */
@@ -70,8 +68,7 @@ async function compareWithHistory(schemas: History, latest: RegisteredSchema, ne
   // A version that the latest one has already broken with must not block every later change.
   const isBinding = (version: RegisteredSchema) =>
     match || version === latest || compareVersions(latest, [version], mode, comparator).breaks.length === 0;
-  const compared = { type: next.type, definition: next.comparable ?? next.definition };
-  const { breaks, unchecked } = compareVersions(compared, relevant.filter(isBinding), mode, comparator);
+  const { breaks, unchecked } = compareVersions(next, relevant.filter(isBinding), mode, comparator);
   if (breaks.length > 0) {
     const problem = `the definition was not registered, because it is not ${mode === "full" ? "fully" : mode} compatible with ${subject}`;
     const fix = describeOverride(subject, next.override);
@@ -83,7 +80,7 @@ async function compareWithHistory(schemas: History, latest: RegisteredSchema, ne
   return [
     ...(isDescriptive(latest) ? [] : [`version ${latest.version} does not describe its messages`]),
     ...unchecked,
-    ...compareVersions(compared, comparable, mode, cautious, isDescriptive(latest) ? latest : undefined).breaks,
+    ...compareVersions(next, comparable, mode, cautious, isDescriptive(latest) ? latest : undefined).breaks,
   ];
 }
 
@@ -108,7 +105,7 @@ async function isIgnoredEdit(next: Candidate, latest: RegisteredSchema): Promise
   );
 }
 
-/** Resolves with `undefined` if the subject does not exist. */
+/** Resolves with `undefined` if the subject does not exist, or is deleted. */
 export function findLatest(schemas: History, subject: string): Promise<RegisteredSchema | undefined> {
   return schemas.latest(subject).catch(ignoreCodes("SCHEMA_NOT_FOUND"));
 }

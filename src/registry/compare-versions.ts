@@ -1,5 +1,5 @@
-// Brokers compare only the top level of JSON Schemas and the field names of Avro schemas, do not compare Protobuf, and
-// consider only the latest version. These functions find the incompatibilities that they miss.
+// Brokers consider only the latest version, compare only the outline of a generated JSON Schema, and do not know how
+// consumers decode. These functions find the incompatibilities that they miss.
 
 import type { Comparator } from "../schema/definitions.ts";
 import { ignoreCodes } from "./errors.ts";
@@ -22,21 +22,16 @@ interface Incompatibility {
   readonly versions: number[];
 }
 
-/** Fetches all versions of a subject, oldest first. Returns only the latest version if lookups by ID are denied. */
+/** Fetches the versions of a subject that are not deleted, oldest first. */
 export async function fetchVersions(
   schemas: Pick<Schemas, "versions" | "get">,
   latest: RegisteredSchema,
 ): Promise<RegisteredSchema[]> {
-  try {
-    const others = (await schemas.versions(latest.subject)).filter(({ version }) => version !== latest.version);
-    // A version that another replica has just added is listed before it can be fetched.
-    const get = (version: number) => schemas.get(latest.schemaId, version).catch(ignoreCodes("SCHEMA_NOT_FOUND"));
-    const earlier = await Promise.all(others.map(({ version }) => get(version)));
-    return [...earlier.filter((schema) => schema !== undefined), latest];
-  } catch (error) {
-    ignoreCodes("PERMISSION_DENIED", "UNSUPPORTED")(error);
-    return [latest];
-  }
+  const others = (await schemas.versions(latest.subject)).filter(({ version }) => version !== latest.version);
+  // A listed version may have been deleted since, or not have reached the broker that responds next.
+  const get = (version: number) => schemas.get(latest.schemaId, version).catch(ignoreCodes("SCHEMA_NOT_FOUND"));
+  const earlier = await Promise.all(others.map(({ version }) => get(version)));
+  return [...earlier.filter((schema) => schema !== undefined), latest];
 }
 
 /** A reason starts with its path or field, unless it concerns the whole message. */

@@ -13,16 +13,20 @@ export interface SchemaInternals {
     /** Lists the reasons why a registered definition is certain to reject every message. */
     readonly findRejections?: ((registered: string) => string[]) | undefined;
   };
-  readonly compare?: Pick<Comparator, "cautious" | "misreads"> | undefined;
-  readonly isSame?: {
-    /**
-     * The JSON Schema as its library generates it, without this client's corrections. Teams register that form by hand,
-     * and a client that may not read definitions finds the version by its fingerprint.
-     */
-    readonly uncorrected: string | undefined;
-  };
+  readonly compare?:
+    | (Pick<Comparator, "cautious" | "misreads"> & { readonly generated?: GeneratedDefinition | undefined })
+    | undefined;
   /** The `decode` that `decodeWith` stands in for. */
   readonly decodeWith?: Pick<PayloadDecoder<unknown>, "decode">;
+}
+
+/** A definition that a schema library has generated. Another release may write the same schema differently. */
+export interface GeneratedDefinition {
+  readonly definition: string;
+  /** Whether a registered definition comes from the same schema, including its descriptions and defaults. */
+  isUnchanged(registered: string): boolean;
+  /** Other definitions that accept the same values. A definition that the application has passed has none. */
+  readonly forms: { readonly plain: string; withSharedOutline(latest: string): string | undefined } | undefined;
 }
 
 type Part = keyof SchemaInternals;

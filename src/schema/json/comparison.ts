@@ -1,9 +1,12 @@
 // Builds the comparisons of a JSON schema with a registered one, which depend on where its definition comes from.
 
-import type { Comparator } from "../definitions.ts";
+import { type Comparator, isSameDefinition } from "../definitions.ts";
+import type { GeneratedDefinition } from "../internals.ts";
 import { areEquivalent } from "./equivalence.ts";
 import { findJsonIncompatibilities } from "./evolution.ts";
-import { ignoringGeneratorQuirks } from "./generator-quirks.ts";
+import { ignoringGeneratorQuirks, withoutGeneratorQuirks } from "./generator-quirks.ts";
+import { withSharedOutline } from "./outline.ts";
+import { parseWithoutOutline } from "./outline-link.ts";
 import { findJsonRejections } from "./rejections.ts";
 import { isAlwaysStripped } from "./stripped-members.ts";
 import { findUndescribedChanges } from "./undescribed-rules.ts";
@@ -35,7 +38,7 @@ export function createComparator({
   const cautious: Comparator | undefined = isStandard
     ? (reader, writer) => findUndescribedChanges(reader, writer, isZod)
     : undefined;
-  return Object.assign(isZod ? ignoringGeneratorQuirks(compare) : compare, { cautious });
+  return Object.assign(isZod || isStandard ? ignoringGeneratorQuirks(compare) : compare, { cautious });
 }
 
 export function createEquivalenceCheck({
@@ -44,6 +47,17 @@ export function createEquivalenceCheck({
   isZod,
 }: Origin & { definition: string }): (registered: string) => boolean {
   return (registered) => areEquivalent(definition, registered, isZod) || areEquivalent(uncorrected, registered, isZod);
+}
+
+/** `plain` is the definition without its outline, if the client has generated it. */
+export function describeGenerated(definition: string, plain: string | undefined, isZod: boolean): GeneratedDefinition {
+  const normalize = (text: string) =>
+    isZod ? withoutGeneratorQuirks(text) : JSON.stringify(parseWithoutOutline(text));
+  return {
+    definition,
+    isUnchanged: (registered) => isSameDefinition(normalize(definition), normalize(registered)),
+    forms: plain === undefined ? undefined : { plain, withSharedOutline: (latest) => withSharedOutline(plain, latest) },
+  };
 }
 
 /** `enforced` is the definition that every message of `schema` satisfies, if there is one. */

@@ -2,6 +2,7 @@
 // schemas so that they can be compared.
 
 import { withoutGeneratorQuirks } from "./generator-quirks.ts";
+import { parseWithoutOutline } from "./outline-link.ts";
 
 type Keywords = Record<string, unknown>;
 
@@ -28,7 +29,7 @@ const neutralValues: Keywords = {
  * between releases of Zod does not count.
  */
 export function areEquivalent(a: string, b: string, isZod: boolean): boolean {
-  const normalizeText = (text: string) => stringify(normalize(JSON.parse(text)));
+  const normalizeText = (text: string) => stringify(normalize(parseWithoutOutline(text)));
   // Normalizes twice, so that removing the quirks can only make more definitions equal.
   const toCanonicalText = (text: string) => normalizeText(isZod ? withoutGeneratorQuirks(normalizeText(text)) : text);
   try {

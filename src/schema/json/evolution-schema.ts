@@ -1,5 +1,6 @@
 import { isObject } from "../../lib/json.ts";
 import { toValidatorInput } from "./definition.ts";
+import { parseWithoutOutline } from "./outline-link.ts";
 import { JsonReferences } from "./references.ts";
 
 type Dictionary<T = unknown> = Readonly<Record<string, T>>;
@@ -32,7 +33,7 @@ const targets = new WeakMap<object, { schema: unknown; ignoresSiblings: boolean 
 
 /** Parses a definition, and drops the keywords that its JSON Schema draft does not support. */
 export function parseDefinition(text: string): unknown {
-  let root: unknown = JSON.parse(text);
+  let root = parseWithoutOutline(text);
   try {
     root = toValidatorInput(root).schema;
   } catch {

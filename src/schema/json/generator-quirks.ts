@@ -5,6 +5,7 @@ import { isObject } from "../../lib/json.ts";
 import type { Comparator } from "../definitions.ts";
 import { mapSubschemas } from "./definition.ts";
 import { matches } from "./evolution-schema.ts";
+import { parseWithoutOutline } from "./outline-link.ts";
 import type { SchemaNode } from "./standard/constraints.ts";
 import { astralCharacter, withCanonicalClasses } from "./standard/portable-pattern.ts";
 
@@ -51,7 +52,7 @@ const maxUuid = {
 
 /** Returns a definition that is only good for comparing it with another result of this function. */
 export function withoutGeneratorQuirks(definition: string): string {
-  const root: unknown = JSON.parse(definition.replaceAll(maxUuid.current, maxUuid.earlier));
+  const root = parseWithoutOutline(definition.replaceAll(maxUuid.current, maxUuid.earlier));
   return JSON.stringify(normalize(root, /draft-0?[467]/.test(String(Object(root).$schema))));
 }
 

@@ -7,6 +7,7 @@ import { mapSubschemas } from "./definition.ts";
 import { findIncompatiblePaths } from "./evolution.ts";
 import { withoutGeneratorQuirks } from "./generator-quirks.ts";
 import { applicators, assertions, definitionKeywords } from "./keywords.ts";
+import { parseWithoutOutline } from "./outline-link.ts";
 import { type SchemaNode, unenforcedKeyword } from "./standard/constraints.ts";
 
 const formatKeywords: readonly string[] = ["format", "contentEncoding", "contentMediaType"];
@@ -18,8 +19,8 @@ const marker = (name: string): SchemaNode => ({ not: { const: name } });
 /** Compares two generated definitions as if each part that they do not describe matched only itself. */
 export function findUndescribedChanges(reader: string, writer: string, isZod: boolean): string[] {
   // Releases of Zod disagree about the format beside a pattern, so the reader's does not count.
-  const markedReader = JSON.stringify(mark(JSON.parse(reader), !isZod));
-  const markedWriter = JSON.stringify(mark(JSON.parse(writer), true));
+  const markedReader = JSON.stringify(mark(parseWithoutOutline(reader), !isZod));
+  const markedWriter = JSON.stringify(mark(parseWithoutOutline(writer), true));
   const withoutQuirks = findIncompatiblePaths(
     withoutGeneratorQuirks(markedReader),
     withoutGeneratorQuirks(markedWriter),

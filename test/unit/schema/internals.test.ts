@@ -4,7 +4,7 @@ import { avro } from "../../../src/schema/avro/avro.ts";
 import { internalsOf } from "../../../src/schema/internals.ts";
 import { json } from "../../../src/schema/json/json.ts";
 
-const parts = ["encode", "compare", "isSame"] as const;
+const parts = ["encode", "compare"] as const;
 const order = () => json("orders", { schema: z.object({ id: z.string() }) });
 
 test.each(parts)("a wrapper that replaces %s loses only its internals", (replaced) => {

@@ -76,7 +76,7 @@ function correctNode(schema: ZodSchema, node: SchemaNode): void {
   if (coerce && typeof node["type"] === "string") {
     const extraTypes = type === "number" ? [] : ["number", "object"];
     const types = [...new Set([node["type"], "string", "boolean", "null", "array", ...extraTypes])];
-    // Brokers would reject a changed `type` as incompatible with a version registered from `z.toJSONSchema`.
+    // Registered versions have this form, and producers must recognize them.
     node["allOf"] = [{ type: types }, ...((node["allOf"] as unknown[] | undefined) ?? [])];
     node[unenforcedKeyword] = { type: node["type"] };
     delete node["type"];

@@ -1,0 +1,78 @@
+// Brokers refuse a version that is compatible with the latest one, but written differently. That happens when another
+// release of this client or of a schema library generated the latest one.
+
+import { DanubeError, isDanubeError } from "../errors.ts";
+import { type GeneratedDefinition, internalsOf } from "../schema/internals.ts";
+import type { Schema } from "../schema/schema.ts";
+import { comparatorOf } from "./breaking-changes.ts";
+import { compareVersions } from "./compare-versions.ts";
+import { ignoreCodes } from "./errors.ts";
+import type { Compatibility, RegisteredSchema, Registration } from "./schemas.ts";
+
+interface Subject {
+  latest(): Promise<RegisteredSchema>;
+  register(definition: string): Promise<Registration>;
+}
+
+/** Returns `undefined` if the definition is not generated, or if a wrapper has replaced it. */
+export function generatedOf(schema: Schema<never, unknown>): GeneratedDefinition | undefined {
+  const generated = internalsOf(schema, "compare")?.generated;
+  return generated?.definition === schema.definition ? generated : undefined;
+}
+
+/**
+ * Registers `definition`, or else a form of it that accepts the same values and that the broker accepts. Resolves with the
+ * latest version if that differs only in how it is written.
+ */
+export async function registerVersion(
+  schema: Schema<never, unknown>,
+  definition: string,
+  subject: Subject,
+): Promise<Registration | RegisteredSchema> {
+  try {
+    return await subject.register(definition);
+  } catch (error) {
+    const generated = generatedOf(schema);
+    if (!generated?.forms || !isDanubeError(error) || error.code !== "SCHEMA_INCOMPATIBLE") {
+      throw error;
+    }
+    const { plain, withSharedOutline } = generated.forms;
+    const attempt = async (form: string | undefined) =>
+      form === undefined || form === definition
+        ? undefined
+        : subject.register(form).catch(ignoreCodes("SCHEMA_INCOMPATIBLE"));
+
+    const latest = await subject.latest();
+    if (latest.type !== schema.type) {
+      throw error;
+    }
+    if (schema.isSame?.(latest.definition) && isCompatible(schema, latest, "full")) {
+      return latest;
+    }
+    // A subject without outlines accepts this form as long as its unions and tuples stay the same.
+    const registration = await attempt(plain);
+    if (registration) {
+      return registration;
+    }
+    // The last form hides parts from the broker's comparison, so the client's own must leave no doubt.
+    if (!isCompatible(schema, latest, latest.compatibility)) {
+      throw error;
+    }
+    return (await attempt(withSharedOutline(latest.definition))) ?? Promise.reject(incomparableError(latest, error));
+  }
+}
+
+function isCompatible(schema: Schema<never, unknown>, latest: RegisteredSchema, mode: Compatibility): boolean {
+  const { type = "bytes", definition = "" } = schema;
+  const compare = comparatorOf(schema);
+  return [compare, compare.cautious ?? compare].every((comparator) => {
+    const { breaks, unchecked } = compareVersions({ type, definition }, [latest], mode, comparator);
+    return breaks.length + unchecked.length === 0;
+  });
+}
+
+/** The message of `cause` ends with the steps. */
+function incomparableError({ subject, version, compatibility }: RegisteredSchema, cause: DanubeError): DanubeError {
+  const problem = `the definition satisfies the mode "${compatibility}" of ${subject}, but the broker cannot compare it with version ${version}`;
+  return new DanubeError("SCHEMA_INCOMPATIBLE", `${problem}: ${cause.message}`, { cause });
+}
