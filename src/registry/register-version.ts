@@ -46,7 +46,12 @@ export async function registerVersion(
     if (latest.type !== schema.type) {
       throw error;
     }
-    if (schema.isSame?.(latest.definition) && isCompatible(schema, latest, "full")) {
+    const compare = comparatorOf(schema);
+    const passes = (mode: Compatibility, comparator = compare) => {
+      const { breaks, unchecked } = compareVersions({ type: latest.type, definition }, [latest], mode, comparator);
+      return breaks.length + unchecked.length === 0;
+    };
+    if (schema.isSame?.(latest.definition) && passes("full")) {
       return latest;
     }
     // A subject without outlines accepts this form as long as its unions and tuples stay the same.
@@ -55,20 +60,11 @@ export async function registerVersion(
       return registration;
     }
     // The last form hides parts from the broker's comparison, so the client's own must leave no doubt.
-    if (!isCompatible(schema, latest, latest.compatibility)) {
+    if (!passes(latest.compatibility) || !passes(latest.compatibility, compare.cautious)) {
       throw error;
     }
     return (await attempt(withSharedOutline(latest.definition))) ?? Promise.reject(incomparableError(latest, error));
   }
-}
-
-function isCompatible(schema: Schema<never, unknown>, latest: RegisteredSchema, mode: Compatibility): boolean {
-  const { type = "bytes", definition = "" } = schema;
-  const compare = comparatorOf(schema);
-  return [compare, compare.cautious ?? compare].every((comparator) => {
-    const { breaks, unchecked } = compareVersions({ type, definition }, [latest], mode, comparator);
-    return breaks.length + unchecked.length === 0;
-  });
 }
 
 /** The message of `cause` ends with the steps. */

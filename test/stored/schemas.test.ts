@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { avro } from "../../src/entries/avro.ts";
-import { json, type StandardSchema } from "../../src/entries/main.ts";
+import { json, registerSchema, type StandardSchema } from "../../src/entries/main.ts";
 import { run } from "../support/command.ts";
 import { createFixture, warningsOf } from "../support/fixture.ts";
 import { restore, restoreSchemas, type StoredTopic, stored, take } from "../support/stored.ts";
@@ -54,7 +54,7 @@ const tooStrict: Record<string, string[]> = {
   basic: ["zod-ignore-case", "zod-coerce", "zod-trim", "valibot-ignore-case", "valibot-trim"],
 };
 
-for (const file of ["basic", "unenforced", "ipv6"]) {
+for (const file of ["basic", "unenforced", "ipv6", "outline"]) {
   const source = new URL(`./schemas/definitions-${file}.mjs`, import.meta.url);
   const { schemas }: { schemas: Record<string, Row> } = await import(source.href);
 
@@ -79,6 +79,9 @@ for (const file of ["basic", "unenforced", "ipv6"]) {
       expect(await danube.schemas.versions(subject)).toHaveLength(1);
       if (!tooStrict[file]?.includes(subject)) {
         expect(warningsOf(danube)).not.toContain("SCHEMA_DIFFERS");
+        // A deployment drops the patterns of these formats, which reject some valid addresses.
+        const version = file === "unenforced" && /^zod-(ip|cidr)v6$/.test(subject) ? 2 : 1;
+        expect(await registerSchema(danube, schema)).toMatchObject({ schemaId, version });
       }
     },
   );

@@ -177,7 +177,7 @@ async function writeAvro(): Promise<void> {
 
 async function writeDefinitions(): Promise<void> {
   type Source = { schemas: Record<string, [schema: StandardSchema, input: unknown]> };
-  for (const name of ["basic", "unenforced", "ipv6"]) {
+  for (const name of ["basic", "unenforced", "ipv6", "outline"]) {
     const { schemas }: Source = await import(`./schemas/definitions-${name}.mjs`);
     const definitions: Record<string, object> = {};
     for (const [key, [schema, field]] of Object.entries(schemas)) {

@@ -16,8 +16,6 @@ export interface SchemaChange {
   readonly kind: "safe" | "consumers first" | "breaking";
   /** What a refusal must name. */
   readonly field: string;
-  /** Whether this harmless change is refused, unless the compatibility mode is "none". */
-  readonly needsOverride: boolean;
   readonly before: Release;
   readonly after: Release;
   /** Adds an optional field to `after`. */
@@ -26,7 +24,7 @@ export interface SchemaChange {
 
 /** Replaces fields, and removes those that are `undefined`. */
 type Edit<Field> = Record<string, Field | undefined>;
-type Row<Field> = [kind: SchemaChange["kind"], edit: Edit<Field>, needsOverride?: true];
+type Row<Field> = [kind: SchemaChange["kind"], edit: Edit<Field>];
 
 function changesOf<Field>(
   format: string,
@@ -39,10 +37,10 @@ function changesOf<Field>(
     const entries = Object.entries({ ...base, ...edit }).filter(([, field]) => field !== undefined);
     return (subject) => toSchema(subject, Object.fromEntries(entries) as Record<string, Field>);
   };
-  return Object.entries(rows).map(([name, [kind, edit, needsOverride = false]]) => {
+  return Object.entries(rows).map(([name, [kind, edit]]) => {
     const field = Object.keys(edit).at(-1) as string;
     const releases = { before: release({}), after: release(edit), next: release({ ...edit, extra: optional }) };
-    return { name, format, kind, field, needsOverride, ...releases };
+    return { name, format, kind, field, ...releases };
   });
 }
 
@@ -73,8 +71,8 @@ const zodRows: Record<string, Row<z.ZodType>> = {
   "a field becomes optional": ["consumers first", { total: z.number().optional() }],
   "an enum value": ["consumers first", { status: z.enum(["new", "paid", "refunded"]) }],
   "a higher limit": ["consumers first", { customer: z.string().min(3).max(50) }],
-  "a removed required field": ["consumers first", { email: undefined }, true],
-  "a field becomes nullable": ["consumers first", { total: z.number().nullable() }, true],
+  "a removed required field": ["consumers first", { email: undefined }],
+  "a field becomes nullable": ["consumers first", { total: z.number().nullable() }],
   "a required field": ["breaking", { country: z.string() }],
   "a field becomes required": ["breaking", { coupon: z.string() }],
   "a renamed field": ["breaking", { total: undefined, amount: z.number() }],
@@ -171,13 +169,13 @@ export const schemaChanges: readonly SchemaChange[] = [
 
 /** Deploys a change, its rollback and a later safe change, and checks what the registry holds after each. */
 export async function expectDeployments(
-  { kind, field, needsOverride, before, after, next }: SchemaChange,
+  { kind, field, before, after, next }: SchemaChange,
   schemas: Schemas,
   deploy: (schema: Schema<never, unknown>) => Promise<string | undefined>,
 ): Promise<void> {
   const subject = `orders-${crypto.randomUUID()}`;
   expect(await deploy(before(subject))).toBeUndefined();
-  if (kind === "breaking" || needsOverride) {
+  if (kind === "breaking") {
     const refusal = await deploy(after(subject));
     expect(refusal).toContain(field);
     expect(refusal).toContain(`danube schema compatibility ${subject} none`);

@@ -1,5 +1,5 @@
-// Releases of Zod generate different JSON Schemas from the same source. Producers and strict registrations remove those
-// differences, so that an update of the library is not taken for a change.
+// Releases of a schema library generate different JSON Schemas from the same source. Producers and strict registrations
+// remove those differences, so that an update of the library is not taken for a change.
 
 import { isObject } from "../../lib/json.ts";
 import type { Comparator } from "../definitions.ts";
@@ -10,19 +10,21 @@ import type { SchemaNode } from "./standard/constraints.ts";
 import { astralCharacter, withCanonicalClasses } from "./standard/portable-pattern.ts";
 
 /**
- * The formats whose pattern depends on Zod's release or options, each with fragments that identify Zod's patterns. Any
- * other pattern is the application's, and editing it is a change.
+ * The formats whose pattern depends on the release or options of Zod or ArkType, each with fragments that identify their
+ * patterns. Any other pattern is the application's, and editing it is a change.
  */
 const signatures: Readonly<Record<string, readonly string[]>> = {
   base64url: ["^[A-Za-z0-9_-]*$", "(?:[A-Za-z0-9_-]{2,3})?$"],
   cuid: ["^[cC]["],
   "date-time": ["2[0-8])))T(?:"],
   e164: ["^\\+(?:[0-9]){6,14}", "^\\+[1-9]\\d{6,14}"],
-  email: ["[A-Za-z0-9_+-]@("],
+  email: ["[A-Za-z0-9_+-]@(", "^[\\w%+.-]+@[\\d.A-Za-z-]+\\.", "^[\\w%'+-]+(?:\\.[\\w%'+-]+)*@[\\dA-Za-z]+(?:"],
   emoji: ["\\p{Emoji_Component}"],
+  ipv4: ["^((?:[0-9]|[1-9][0-9]|1[0-9][0-9]|", "^((?:(?:[1-9]|1\\d|2[0-4])?\\d|"],
+  ipv6: ["^((?:(?:[0-9a-fA-F]{1,4}):){7}", "^(?:(?:(?:[\\dA-Fa-f]{1,4}:){6}|"],
   time: ["(?::[0-5]\\d(?:\\.\\d+)?)?$", ":[0-5]\\d\\.\\d{"],
   ulid: ["[0-9A-HJKMNP-TV-Za-hjkmnp-tv-z]"],
-  uuid: ["^([0-9a-fA-F]{8}-[0-9a-fA-F]{4}-"],
+  uuid: ["^([0-9a-fA-F]{8}-[0-9a-fA-F]{4}-", "[\\da-f]{4}-[1-8][\\da-f]{3}-", "[\\dA-Fa-f]{3}-[89ABab]"],
 };
 /**
  * Zod omits `format` if the string has other checks or options. These patterns must then also start like Zod's, because
@@ -44,15 +46,21 @@ const variants: Readonly<Record<string, readonly string[]>> = {
   uuid: ["0", "4", "7"].map((version) => `00000000-0000-${version}000-8000-000000000001`),
 };
 
-/** The greatest UUID, as Zod 4.7 and earlier releases write it. It can be part of any pattern, such as a template. */
-const maxUuid = {
-  current: "[fF]{8}-[fF]{4}-[fF]{4}-[fF]{4}-[fF]{12}",
-  earlier: "ffffffff-ffff-ffff-ffff-ffffffffffff",
-};
+/** Parts of patterns that have no `format` to identify them, as the current and earlier releases write them. */
+const respellings: readonly (readonly [current: string, earlier: string])[] = [
+  // Zod's greatest UUID can be part of any pattern, such as a template.
+  ["[fF]{8}-[fF]{4}-[fF]{4}-[fF]{4}-[fF]{12}", "ffffffff-ffff-ffff-ffff-ffffffffffff"],
+  // Valibot's `hexadecimal`, `octal` and `ulid`.
+  ["^(?:0[hHxX])?", "^(?:0[hx])?"],
+  ["^(?:0[oO])?", "^(?:0o)?"],
+  ["^[0-7][\\\\da-hjkmnp-tv-zA-HJKMNP-TV-Z]{25}$", "^[\\\\da-hjkmnp-tv-zA-HJKMNP-TV-Z]{26}$"],
+];
 
 /** Returns a definition that is only good for comparing it with another result of this function. */
 export function withoutGeneratorQuirks(definition: string): string {
-  const root = parseWithoutOutline(definition.replaceAll(maxUuid.current, maxUuid.earlier));
+  const root = parseWithoutOutline(
+    respellings.reduce((text, [current, earlier]) => text.replaceAll(current, earlier), definition),
+  );
   return JSON.stringify(normalize(root, /draft-0?[467]/.test(String(Object(root).$schema))));
 }
 
@@ -83,6 +91,7 @@ function normalize(schema: unknown, assertsFormats: boolean): unknown {
     delete node["format"];
   }
   normalizeMinLength(node);
+  normalizeUuidUnion(node);
   normalizeTuple(node);
   return node;
 }
@@ -115,6 +124,13 @@ function normalizeMinLength(node: SchemaNode): void {
   if (Array.isArray(anyOf) && anyOf.length === 2 && anyOf[1]?.pattern === astralCharacter && anyOf[0]?.minLength) {
     node["minLength"] = anyOf[0].minLength;
     delete node["anyOf"];
+  }
+}
+
+/** ArkType 2 lists the least and the greatest UUID beside its pattern. */
+function normalizeUuidUnion(node: SchemaNode): void {
+  if (Array.isArray(node["anyOf"]) && node["anyOf"].some((branch) => branch?.pattern === "^format uuid$")) {
+    node["anyOf"] = node["anyOf"].filter((branch) => !(branch?.format === "uuid" && branch.const));
   }
 }
 

@@ -18,7 +18,7 @@ let broker: EmbeddedBroker;
 let danube: Danube;
 
 beforeAll(async () => {
-  broker = await startBroker({ generation: "0.15" });
+  broker = await startBroker();
   danube = connect(broker.urls);
 });
 afterAll(async () => {
@@ -36,7 +36,7 @@ const zod = (subject: string, fields: z.ZodRawShape) => json(subject, { schema: 
 
 test.each(schemaChanges)("$format, $name: $kind", (change) => expectDeployments(change, danube.schemas, deploy));
 
-test.each(schemaChanges.filter(({ kind, needsOverride }) => kind !== "breaking" && !needsOverride))(
+test.each(schemaChanges.filter(({ kind }) => kind !== "breaking"))(
   "full compatibility accepts only the safe changes: $format, $name",
   async ({ kind, before, after }) => {
     const subject = crypto.randomUUID();
@@ -47,8 +47,8 @@ test.each(schemaChanges.filter(({ kind, needsOverride }) => kind !== "breaking" 
 );
 
 test("with strict: false, registers whatever the broker accepts", async () => {
-  await registerSchema(danube, zod("lenient", { id: z.string() }));
-  const next = zod("lenient", { id: z.string(), country: z.string() });
+  await registerSchema(danube, zod("lenient", { position: z.tuple([z.number(), z.string()]) }));
+  const next = zod("lenient", { position: z.tuple([z.string(), z.number()]) });
   await expect(registerSchema(danube, next, { strict: true })).rejects.toThrow('pass "strict: false"');
   const registration = await registerSchema(danube, next, { strict: false });
   expect(registration).toMatchObject({ version: 2, isNewVersion: true });
@@ -60,13 +60,11 @@ test("compares with older versions too", async () => {
   expect(await deploy(zod("older", { note: z.string().optional() }))).toContain("messages of version 1: note");
 });
 
-test("compares with the latest version if lookups by ID are denied", async () => {
-  await deploy(zod("denied", {}));
-  await deploy(zod("denied", { total: z.number().optional() }));
-  const endFault = broker.fault({ rpc: "GetSchema", code: 7, message: "denied", times: 100 });
-  const results = [await deploy(zod("denied", { id: z.string() })), await deploy(zod("denied", {}))];
-  endFault();
-  expect(results).toEqual([expect.stringContaining("version 2: id"), undefined]);
+test("does not compare with a deleted version", async () => {
+  await deploy(zod("deleted", { note: z.number().optional() }));
+  await deploy(zod("deleted", {}));
+  await danube.schemas.delete("deleted", 1);
+  expect(await deploy(zod("deleted", { note: z.string().optional() }))).toBeUndefined();
 });
 
 const oldEmail = String.raw`^(?!\.)(?!.*\.\.)([A-Za-z0-9_'+\-\.]*)[A-Za-z0-9_+-]@([A-Za-z0-9][A-Za-z0-9\-]*\.)+[A-Za-z]{2,}$`;
@@ -111,8 +109,10 @@ test.each([
   expect(await deploy(withPattern(after))).toContain("messages of version 1");
 });
 
-test("a schema without a definition creates its subject, adds no version, and blocks no definition", async () => {
+test("a schema without a definition creates its subject, and adds no version", async () => {
   expect(await registerSchema(danube, json("any"))).toMatchObject({ version: 1, isNewVersion: true });
+  expect(await deploy(zod("any", { id: z.string() }))).toContain("compatibility any none");
+  await danube.schemas.setCompatibility("any", "none");
   expect(await deploy(zod("any", { id: z.string() }))).toBeUndefined();
   const registration = await registerSchema(danube, json("any"));
   expect(JSON.parse(JSON.stringify(registration))).toMatchObject({ version: 2, isNewVersion: false });
@@ -148,7 +148,8 @@ test.each<[string, object, unknown, object]>([
     const read = async () => Object.values(reader.decode?.(writer.encode({ total })) ?? {})[0];
     const isReadable = (await read().catch(() => undefined)) === (name === "a removed symbol" ? "NEW" : total);
     await deploy(writer);
-    expect((await deploy(reader)) === undefined, encoding).toBe(isReadable);
+    // Brokers ignore the default of an enum, so they refuse one change that the client accepts.
+    expect(/was not registered/.test(String(await deploy(reader))), encoding).toBe(!isReadable);
   }
 });
 

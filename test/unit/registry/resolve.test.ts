@@ -17,8 +17,6 @@ const status = (code: Code, text: string) => new CallFailure("status", text, { s
 const encode = () => new Uint8Array();
 const compareWithMisreads = (misreads: string[]) =>
   withInternals({ subject: "orders", encode, compare: () => [] }, { compare: { misreads: () => misreads } }).compare;
-const wrapped = (definition: string) =>
-  new TextEncoder().encode(JSON.stringify({ JsonSchema: { raw_schema: definition, fingerprint: "f" } }));
 
 /** A registry with one subject, `orders`, whose versions 1, 2, … have the given definitions. */
 function registryOf(...definitions: string[]) {
@@ -28,34 +26,34 @@ function registryOf(...definitions: string[]) {
     schemaId: state.id,
     version,
     schemaType: state.type,
-    schemaDefinition: wrapped(state.definitions[version - 1] ?? ""),
+    schemaDefinition: new TextEncoder().encode(state.definitions[version - 1]),
     createdAt: 5n,
     compatibilityMode: "backward",
     tags: [],
   });
   const fingerprintIn = (version: number) => sha256(toCanonicalJson(JSON.parse(state.definitions[version - 1] || "0")));
   const missing = () => {
-    throw status(Code.NotFound, "Schema not found for subject: orders");
+    throw status(Code.NotFound, "subject 'orders' not found");
   };
   const fake = scriptedCluster({
-    getLatestSchema: () => (state.definitions.length > 0 ? found(state.definitions.length) : missing()),
-    getSchema: ({ version }) =>
-      version <= state.definitions.length && !state.deleted.has(version) ? found(version) : missing(),
+    getLatestSchema: () => {
+      const version = state.definitions.findLastIndex((_, i) => !state.deleted.has(i + 1)) + 1;
+      return version > 0 ? found(version) : missing();
+    },
+    getSchema: ({ version }) => (version <= state.definitions.length ? found(version) : missing()),
     listVersions: () => ({
-      versions: state.definitions
+      versions: (state.definitions.length > 0 ? state.definitions : missing())
         .map((_, i) => ({ ...found(i + 1), fingerprint: fingerprintIn(i + 1) }))
         .filter(({ version }) => !state.deleted.has(version)),
     }),
     registerSchema: ({ schemaDefinition, schemaType }) => {
       const definition = new TextDecoder().decode(schemaDefinition);
       if (state.incompatible) {
-        throw status(
-          Code.Internal,
-          "Failed to register schema: Schema is not compatible with subject 'orders' (mode: Backward): no",
-        );
+        throw status(Code.FailedPrecondition, "schema is not backward compatible with subject 'orders': no");
       }
       const fingerprint = sha256(toCanonicalJson(JSON.parse(definition || "0")));
-      const existingVersion = state.definitions.indexOf(definition) + 1;
+      const existingVersion =
+        state.definitions.findIndex((text, i) => text === definition && !state.deleted.has(i + 1)) + 1;
       if (existingVersion === 0) {
         state.type = schemaType;
       }
@@ -149,59 +147,11 @@ describe("a schema with a definition", () => {
   });
 });
 
-describe("a broker that denies GetSchema", () => {
-  const denied = () => {
-    throw status(Code.PermissionDenied, "no binding grants ManageSchema on Cluster for service_account:app");
-  };
-  const guarded = (...definitions: string[]) => {
-    const registry = registryOf(...definitions);
-    registry.handlers["getSchema"] = denied;
-    return registry;
-  };
-  const versions = ['{"a":1,"z":1}', '{"b":1}', '{"c":1}'];
-
-  test("resolves older and pinned versions without calling GetSchema", async () => {
-    const { resolve, count, warnings } = guarded(...versions);
-    expect(await resolve({ definition: '{ "z": 1, "a": 1 }' })).toMatchObject({ version: 1 });
-    expect(await resolve({ version: 2 })).toMatchObject({ version: 2 });
-    expect(await resolve({ version: { min: 2 } })).toMatchObject({ version: 3 });
-    expect(await resolve({ version: 1, definition: '{"z":1,"a":1}', exact: true })).toMatchObject({ version: 1 });
-    expect([count("getSchema"), warnings()]).toEqual([0, []]);
-  });
-
-  test('lets "evolve" compare with the latest version, and roll back', async () => {
-    const { resolve, warnings } = guarded(...versions);
-    const compare = (reader: string, writer: string) => (reader === '{"d":1}' || reader === writer ? [] : ["broken"]);
-    const evolve = (definition: string) => resolve({ register: "evolve", definition, compare });
-    await expect(evolve('{"e":1}')).rejects.toThrow("(messages of version 3: broken)");
-    expect(await evolve('{"d":1}')).toMatchObject({ version: 4 });
-    expect(await evolve('{"b":1}')).toMatchObject({ version: 2 });
-    expect(warnings()).toEqual([]);
-  });
-
-  test("falls back to comparing schema fingerprints", async () => {
-    const { resolve, count, warnings } = guarded(...versions);
-    expect(await resolve({ definition: '{"d":1}' })).toMatchObject({ version: 3 });
-    expect([count("getSchema"), warnings()]).toEqual([1, ["SCHEMA_DIFFERS"]]);
-    const mismatched = resolve({ version: 2, definition: '{"d":1}', exact: true });
-    expect(await rejection(mismatched)).toMatchObject({ code: "SCHEMA_MISMATCH" });
-  });
-
-  test("reports the required permission if the subject lookup is also denied", async () => {
-    const { resolve, handlers } = guarded(...versions);
-    handlers["getLatestSchema"] = denied;
-    expect(await rejection(resolve({}))).toMatchObject({
-      code: "PERMISSION_DENIED",
-      message: expect.stringContaining("producing with or managing a schema requires the ManageSchema permission"),
-    });
-  });
-});
-
-describe.each([Code.NotFound, Code.PermissionDenied, Code.Unimplemented])("if GetSchema fails with code %d", (code) => {
+describe("if a listed version is deleted permanently before it is fetched", () => {
   function withoutHistory() {
     const registry = registryOf('{"a":1}', '{"b":1}');
     registry.handlers["getSchema"] = () => {
-      throw status(code, "no such version");
+      throw status(Code.NotFound, "version 1 of subject 'orders' not found");
     };
     return registry;
   }
@@ -247,6 +197,18 @@ describe("a subject that does not exist", () => {
     expect(await resolve({ version: { min: 1 } })).toMatchObject({ version: 1 });
   });
 
+  test("registers version 1 for a producer that is pinned to it", async () => {
+    expect(await registryOf().resolve({ version: 1 })).toMatchObject({ version: 1 });
+  });
+
+  test("revives a deleted subject, unless the producer could not use the new version", async () => {
+    const { resolve, state, count } = registryOf('{"a":1}');
+    state.deleted.add(1);
+    expect(await rejection(resolve({ definition: '{"a":1}', version: 1 }))).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
+    expect(count("registerSchema")).toBe(0);
+    expect(await resolve({ definition: '{"a":1}' })).toMatchObject({ version: 2 });
+  });
+
   test("uses the schema version that another client registered concurrently", async () => {
     const { resolve, state, handlers, warnings } = registryOf();
     const latest = handlers["getLatestSchema"];
@@ -254,7 +216,7 @@ describe("a subject that does not exist", () => {
       handlers["getLatestSchema"] = latest as () => unknown;
       state.definitions.push('{"theirs":1}');
       state.incompatible = true;
-      throw status(Code.NotFound, "Schema not found for subject: orders");
+      throw status(Code.NotFound, "subject 'orders' not found");
     };
     expect(await resolve({ definition: '{"ours":1}' })).toMatchObject({ version: 1 });
     expect(warnings()).toEqual(["SCHEMA_DIFFERS"]);
@@ -298,32 +260,6 @@ describe("evolve", () => {
       code: "SCHEMA_INCOMPATIBLE",
       retryable: false,
     });
-  });
-
-  test("registers the schema again if a concurrent registration overwrites its version", async () => {
-    const { resolve, state, handlers, count } = registryOf('{"a":1}');
-    const register = handlers["registerSchema"] as Handler;
-    handlers["registerSchema"] = (request, url) => {
-      const response = register(request, url);
-      if (count("registerSchema") <= 2) {
-        // The other client's definition overwrites this one, despite the successful response.
-        state.definitions[state.definitions.length - 1] = `{"theirs":${count("registerSchema")}}`;
-      }
-      return response;
-    };
-    expect(await resolve({ register: "evolve", definition: '{"b":1}' })).toMatchObject({ version: 4 });
-    expect(state.definitions).toEqual(['{"a":1}', '{"theirs":1}', '{"theirs":2}', '{"b":1}']);
-  });
-
-  test("registers the schema again if the response describes a concurrent registration", async () => {
-    const { resolve, state, handlers } = registryOf('{"a":1}');
-    const register = handlers["registerSchema"] as Handler;
-    handlers["registerSchema"] = (request, url) => {
-      handlers["registerSchema"] = register;
-      return register({ ...request, schemaDefinition: new TextEncoder().encode('{"theirs":1}') }, url);
-    };
-    expect(await resolve({ register: "evolve", definition: '{"b":1}' })).toMatchObject({ version: 3 });
-    expect(state.definitions).toEqual(['{"a":1}', '{"theirs":1}', '{"b":1}']);
   });
 
   test('resolves to the requested version when "register" is "evolve"', async () => {

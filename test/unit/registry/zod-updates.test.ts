@@ -11,7 +11,7 @@ type Zod = typeof z;
 
 let broker: EmbeddedBroker;
 beforeAll(async () => {
-  broker = await startBroker({ generation: "0.15" });
+  broker = await startBroker();
 });
 afterAll(() => broker.close());
 

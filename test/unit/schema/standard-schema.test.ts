@@ -122,7 +122,7 @@ test.each([
 });
 
 test("uses and evolves the definition that an earlier release registered, without a warning", async () => {
-  const { danube, broker } = await createFixture();
+  const { danube } = await createFixture();
   const schema = z.object({
     code: z.string().regex(/^[a-z]+$/i),
     count: z.coerce.number(),
@@ -136,10 +136,8 @@ test("uses and evolves the definition that an earlier release registered, withou
 
   expect(await latestAfter(schema)).toBe(1);
   expect(await latestAfter(schema.extend({ note: z.string().optional() }))).toBe(2);
-  const reads = broker.calls("GetSchema");
   expect(await latestAfter(schema)).toBe(2);
-  // Reading an older definition would require a cluster-wide permission.
-  expect([broker.calls("GetSchema"), warningsOf(danube)]).toEqual([reads, []]);
+  expect(warningsOf(danube)).toEqual([]);
 });
 
 test.each([z.object({ id: z.string() }), v.object({ id: v.string() }), type({ id: "string" })])(

@@ -15,7 +15,7 @@ let danube: Danube;
 const warnings: string[] = [];
 
 beforeAll(async () => {
-  broker = await startBroker({ generation: "0.15" });
+  broker = await startBroker();
   danube = connect({
     brokers: broker.urls,
     onEvent: (event) => event.type === "warning" && warnings.push(`${event.code}: ${event.message}`),
