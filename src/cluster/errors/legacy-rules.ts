@@ -15,6 +15,4 @@ export const legacyRules: readonly ErrorRule[] = [
   { calls: createCalls, status: FailedPrecondition, text: /failed to assign schema|schema \S+ not found in registry/i, code: "SCHEMA_NOT_FOUND", action: "retry-limited" },
   { calls: sendCalls, status: PermissionDenied, text: drainingPattern, code: "UNAVAILABLE", action: "locate" },
   { calls: sendCalls, status: PermissionDenied, text: /not attached to topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
-  { calls: sendCalls, status: PermissionDenied, text: /schema id \S+ not found/i, code: "SCHEMA_REJECTED", action: "retry-limited" },
-  { calls: sendCalls, status: PermissionDenied, text: /missing schema_id|schema subject mismatch|requires schema|payload validation failed|schema version not found|failed to create validator/i, code: "SCHEMA_REJECTED" },
 ];

@@ -59,10 +59,12 @@ function isClean(text: unknown, redactor: Redactor): boolean {
   return sanitize(singleLine, redactor) === singleLine;
 }
 
-/** Removes the details from a broker's JSON validation error, because they may quote part or all of the payload. */
+/** Removes the details from a broker's validation error, because they may quote part or all of the payload. */
 function stripPayload(message: string): string {
-  return message.replace(
-    /(JSON Schema validation failed): .*/is,
-    "$1 (configure the producer with this JSON Schema to get details before sending)",
-  );
+  return message
+    .replace(/(schema validation failed: invalid number) '.*/is, "$1 (the payload must be a finite decimal number)")
+    .replace(
+      /(JSON Schema validation failed): .*/is,
+      "$1 (configure the producer with this JSON Schema to get details before sending)",
+    );
 }

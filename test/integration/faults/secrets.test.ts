@@ -277,10 +277,14 @@ test("rejects invalid messages without revealing their contents", async () => {
   await broker.close();
 });
 
-test("reports SCHEMA_REJECTED when the broker's validation error quotes the payload", async () => {
-  const { payload } = canaries;
-  const message = `Unable to publish the message: Payload validation failed: JSON Schema validation failed: "${payload}" is not of type "integer"`;
-  const brokers = await serve("SendMessage", () => ({ status: 7, statusMessage: message }));
+test.each([
+  `JSON Schema validation failed: "${canaries.payload}" is not of type "integer"`,
+  `invalid number '${canaries.payload}'`,
+])("reports SCHEMA_REJECTED when the broker's validation error quotes the payload (%#)", async (reason) => {
+  const brokers = await serve("SendMessage", () => ({
+    status: 3,
+    statusMessage: `schema validation failed: ${reason}`,
+  }));
   expect(await use("quoted", { ...longTimeouts, brokers })).toContain("SCHEMA_REJECTED");
 });
 

@@ -26,7 +26,7 @@ const transient: readonly Status[] = [
   [Code.ResourceExhausted, "too many requests"],
   publish("Topic /default/t is draining or closed; retry lookup/moved"),
   publish("the producer with id 1 is not attached to topic name: /default/t"),
-  publish("Topic /default/t not found in registry"),
+  [Code.Unavailable, "topic /default/t is not served by this broker any more, look it up again"],
   publish("WAL is not configured for a reliable topic"),
   publish("an unknown reason"),
 ];
@@ -38,7 +38,7 @@ const permanent: readonly Status[] = [
   [Code.OutOfRange, "Error, decoded message length too large: found 9 bytes, the limit is: 8 bytes"],
   [Code.Internal, "failed to decode Protobuf message: invalid tag value: 0"],
   [Code.Unimplemented, "no such method"],
-  publish("Payload validation failed: not what the schema says"),
+  [Code.InvalidArgument, "schema validation failed: not what the schema says"],
 ];
 /** Errors from the broker or a proxy after which the message may have been accepted. */
 const ambiguous: readonly Status[] = [

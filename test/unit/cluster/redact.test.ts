@@ -53,10 +53,15 @@ describe("redact", () => {
     expect(redact(new CallFailure("lost", "lost", { cause }), hide).cause).toBe(cause);
   });
 
-  test("removes payload data from a broker's validation error", () => {
-    const text = 'Payload validation failed: JSON Schema validation failed: "secret\nthing" is not of type "integer"';
-    const { message } = redact(new CallFailure("status", text, { status: 7 }), hide);
-    expect(message).toMatch(/^Payload validation failed: JSON Schema validation failed \(configure the producer/);
+  test.each([
+    [
+      'JSON Schema validation failed: "secret\nthing" is not of type "integer"',
+      "JSON Schema validation failed (configure",
+    ],
+    ["invalid number 'secret\nthing'", "invalid number (the payload must be"],
+  ])("removes payload data from the broker's validation error %j", (reason, start) => {
+    const { message } = redact(new CallFailure("status", `schema validation failed: ${reason}`, { status: 3 }), hide);
+    expect(message).toContain(`schema validation failed: ${start}`);
     expect(message).not.toContain("thing");
   });
 });

@@ -168,7 +168,7 @@ describe("--schema", () => {
   test("reports the line number when the broker rejects an invalid payload", async () => {
     const [topic, subject] = [newTopic(), newSubject()];
     await produce(topic, ["--schema", `text:${subject}`], ["x"]);
-    const end = broker.fault({ rpc: "SendMessage", code: 7, message: "Payload validation failed: no" });
+    const end = broker.fault({ rpc: "SendMessage", code: 3, message: "schema validation failed: no" });
     const { code, stderr } = await produce(topic, ["--schema", `text:${subject}`, "-q"], ["x"]);
     end();
     expect(code).toBe(1);
