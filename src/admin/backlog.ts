@@ -2,6 +2,7 @@ import { explainConsumerStall, getSubscriptionFailurePolicy } from "../../gen/da
 import { confirmedLag, estimatedLag } from "../backlog/estimate.ts";
 import { maxPageBytes, sampleTopic, type TopicSample } from "../backlog/metrics-page.ts";
 import { resolveMetricsUrls } from "../backlog/metrics-urls.ts";
+import { parseTopicOrPartition } from "../cluster/names/topic-name.ts";
 import { closedError, DanubeError } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
 import { withDetails } from "../lib/error-details.ts";
@@ -114,7 +115,8 @@ export function createBacklogQuery(
     return (await Promise.all(lists)).flat();
   }
 
-  return async (topic, options = {}) => {
+  return async (name, options = {}) => {
+    const topic = parseTopicOrPartition(name);
     checkOptions("the options of backlog()", options, ["metrics"]);
     const urls = options.metrics === undefined ? undefined : resolveMetricsUrls(options.metrics);
     const description = await admin.topics.describe(topic);

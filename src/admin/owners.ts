@@ -10,7 +10,7 @@ import type { RpcInvoker } from "../wire/rpc.ts";
 import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode, ifDenied } from "./errors.ts";
-import { checkTopicName, listVisibleTopics, selectPartitions, topicNotFoundError } from "./find-topics.ts";
+import { listVisibleTopics, selectPartitions, topicNotFoundError } from "./find-topics.ts";
 
 /** How long to wait for a topic to be assigned and loaded. */
 const loadTimeoutMs = 3_000;
@@ -34,7 +34,6 @@ export interface OwnedPartition extends TopicSummary, Owner {
 
 /** Returns the topic, or its partitions in order, each with a function that calls its owner. */
 export async function resolveOwners(calls: AdminCalls, topic: string): Promise<OwnedPartition[]> {
-  checkTopicName(topic);
   const topics = await listVisibleTopics(calls, topic);
   const parts = selectPartitions(topic, topics);
   if (parts.length === 0) {

@@ -225,7 +225,50 @@ export const nameCases: Case[] = [
         equal((await schemas.ofTopic(spelling))?.subject, subject);
       }
       equal(await subscriptions.list(`${bare}-part-1`), ["s"]);
+      await subscriptions.setFailurePolicy(bare, "s", { poisonPolicy: "dead-letter", deadLetterTopic: `${bare}-dead` });
+      equal((await subscriptions.failurePolicy(bare, "s"))?.deadLetterTopic, `${topic}-dead`);
+      equal([await subscriptions.exists(bare, "s"), await topics.peek(bare)], [true, []]);
+      const { backlog, explain, seek } = subscriptions;
+      for (const rows of [
+        await topics.timeRange(bare),
+        await backlog(bare),
+        await explain(bare, "s"),
+        await seek(bare, "t", "beginning"),
+      ]) {
+        equal(
+          rows.map((row) => row.topic),
+          [`${topic}-part-0`, `${topic}-part-1`],
+        );
+      }
+      equal(await subscriptions.unsubscribe(bare, "t"), true);
       equal(await topics.delete(bare), true);
+    },
+  },
+  {
+    name: "creates topics in a namespace whose name has non-ASCII letters",
+    needs: ["exactNames"],
+    needsAdmin: true,
+    async run(context) {
+      const namespace = context.subject("größe-part-1");
+      await context.admin().namespaces.create(namespace);
+      const { send } = await context.connect().createProducer({ topic: `${namespace}/orders`, dispatch: "reliable" });
+      equal((await send("a")).topic, `/${namespace}/orders`);
+    },
+  },
+  {
+    name: "refuses to delete a topic that has a reliable topic nested below it",
+    needs: ["exactNames"],
+    needsAdmin: true,
+    async run(context) {
+      const { topics } = context.admin();
+      const plant = context.topic("plant");
+      for (const topic of [plant, `${plant}/temp`, `${plant}-2`]) {
+        await topics.create(topic, { dispatch: "reliable" });
+      }
+      await topics.create(`${plant}/ticks`, { dispatch: "non-reliable" });
+      equal(await codeOf(topics.delete(plant)), "TOPIC_CONFLICT");
+      equal([await topics.delete(`${plant}/temp`), await topics.delete(plant)], [true, true]);
+      equal((await topics.describe(`${plant}/ticks`)).dispatch, "non-reliable");
     },
   },
   {

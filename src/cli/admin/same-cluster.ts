@@ -1,8 +1,9 @@
 import { topicLookup } from "../../../gen/danube/danube_api_wire.ts";
 import type { Admin } from "../../admin/admin.ts";
-import { namespaceOf, selectPartitions, topicPropagationMs } from "../../admin/find-topics.ts";
+import { selectPartitions, topicPropagationMs } from "../../admin/find-topics.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { directTarget } from "../../cluster/connections/connection-pool.ts";
+import { namespaceOf } from "../../cluster/names/topic-name.ts";
 import { listNames } from "../../cluster/topics/partition-layout.ts";
 import { toPrintable } from "../../lib/safe-text.ts";
 import { sleep } from "../../lib/timers.ts";

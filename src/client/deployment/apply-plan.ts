@@ -1,7 +1,7 @@
 import type { Admin, FailurePolicy, TopicGrowth } from "../../admin/admin.ts";
-import { namespaceOf } from "../../admin/find-topics.ts";
 import { describeCopyFailures } from "../../admin/grow-topic.ts";
 import { resolvePolicy } from "../../admin/subscriptions.ts";
+import { namespaceOf } from "../../cluster/names/topic-name.ts";
 import { DanubeError } from "../../errors.ts";
 import { ignoreCodes } from "../../registry/errors.ts";
 import type { DeploymentClients, DesiredTopic, Inspection } from "./inspect-topic.ts";

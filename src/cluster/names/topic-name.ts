@@ -50,16 +50,6 @@ export function parseTopic(name: unknown, option: string = "topic"): string {
   return canonical;
 }
 
-export function checkTopic(topic: unknown): asserts topic is string {
-  if (parseTopic(topic) !== topic) {
-    throw invalidTopicError(String(topic), "/namespace/topic");
-  }
-}
-
-export function invalidTopicError(topic: string, format: string): TypeError {
-  return optionError("topic", `must be ${format}, not ${JSON.stringify(topic.slice(0, 200))}`);
-}
-
 /** The limit of common file systems. */
 const maxFileNameBytes = 255;
 
