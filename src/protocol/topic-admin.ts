@@ -9,9 +9,9 @@ import { fetchStoredRange } from "./stored-log.ts";
 
 // Interprets responses of the admin API, which Danube 0.17 and later serve on the client port.
 
-/** Returns the name under which brokers list a subscription: without one leading slash, and truncated at the next. */
+/** Returns the name under which brokers list a subscription: without leading slashes, and truncated at the next. */
 export function listedNameOf(subscription: string): string {
-  return subscription.split("/")[subscription.startsWith("/") ? 1 : 0] as string;
+  return subscription.replace(/^\/+/, "").split("/")[0] as string;
 }
 
 /**

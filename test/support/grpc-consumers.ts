@@ -165,7 +165,9 @@ function receive({ consumers, sleep }: Connection, consumerId: bigint): Stream {
 
 function described(reason: unknown): string {
   const { code, rawMessage } = ConnectError.from(reason);
-  return `${Code[code]}: ${rawMessage}`;
+  // The simulation's transport is the client's, whose errors have the code in `status`.
+  const { status = code } = reason as { status?: Code };
+  return `${Code[status]}: ${rawMessage}`;
 }
 
 /** Returns the status code and message of a failed call. */

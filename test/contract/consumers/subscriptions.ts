@@ -182,7 +182,7 @@ export const subscriptionCases: Case[] = [
   },
   {
     name: "a subscription with a leading slash is listed under its first segment, and found by its full name",
-    needs: ["nack"],
+    needs: ["closeConsumer"],
     needsAdmin: true,
     async run({ connect, admin, topic }) {
       const [danube, { subscriptions }] = [connect(), admin()];
@@ -190,7 +190,7 @@ export const subscriptionCases: Case[] = [
       await danube.createProducer({ topic: topic(), subscriptions: names.map((name) => ({ name })) });
       // Follower brokers see the subscriptions slightly later.
       await new Promise((resolve) => setTimeout(resolve, 1_000));
-      equal((await subscriptions.list(topic())).sort(), ["", "audit", "team"]);
+      equal((await subscriptions.list(topic())).sort(), ["audit", "team", "twice"]);
       for (const name of names) {
         ok(await subscriptions.exists(topic(), name), `${name} exists`);
       }

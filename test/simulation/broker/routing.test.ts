@@ -1,5 +1,7 @@
+import { createClient } from "@connectrpc/connect";
 import { expect } from "vitest";
 import { TopicLookupResponse_LookupType as LookupType } from "../../../gen/danube/danube_api_pb.ts";
+import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { failure, subscriber } from "../../support/grpc-consumers.ts";
 import { connectGrpc, ownerOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -90,8 +92,9 @@ scenario.each([
   const stream = consumer.receive();
   await cluster.publish(topic, "0");
   await stream.count(1);
-  await using admin = sim.spawn().connectAdmin();
-  await admin.subscriptions.seek(topic, "s", "beginning");
+  // The admin client refuses to seek while a consumer is connected.
+  const admin = createClient(TopicAdmin, sim.spawn().modules.createTransport(cluster.adminUrl));
+  await admin.seekSubscription({ topic, subscription: "s", toOffset: 0n });
   expect(await consumer.health()).toBe("CLOSE");
   expect(await Promise.race([stream.ended, sim.sleep(1_000).then(() => "open")])).toBe(expected);
 });

@@ -50,7 +50,7 @@ test.concurrent("shared: redelivers a disconnected consumer's messages to the re
   await b?.ack(...messages);
 });
 
-test.concurrent("failover: the standby consumer receives no messages, even after the active consumer leaves", async () => {
+test.concurrent("failover: the standby consumer receives messages only after the active consumer leaves", async () => {
   const { topic, send } = await publisher();
   const [a, b] = await group(topic, Type.Failover, ["a", "b"]);
   await send("0", "1");
@@ -58,11 +58,8 @@ test.concurrent("failover: the standby consumer receives no messages, even after
   a?.over.cut();
   await a?.stream.ended;
   await send("2");
-  await sleep(1_000);
-  expect(b?.stream.texts()).toEqual([]);
-  const newStream = (await subscriber({ topic, type: Type.Failover, name: "a" })).receive();
-  await newStream.count(1);
-  expect(newStream.texts()).toEqual(["2"]);
+  await b?.stream.count(1);
+  expect(b?.stream.texts()).toEqual(["2"]);
 });
 
 test.concurrent("key-shared: delivers messages with the same key to one consumer, one at a time", async () => {
