@@ -180,7 +180,7 @@ describe("topic", () => {
     const { code, stderr } = await run(["schema", "subjects", "--broker", old.urls[0] as string]);
     expect(code).toBe(1);
     expect(stderr).toContain("UNSUPPORTED");
-    expect(stderr).toContain("requires Danube 0.6 or later");
+    expect(stderr).toContain("require Danube 0.22 or later");
   });
 });
 
@@ -237,12 +237,16 @@ describe("check", () => {
   });
 });
 
+/** Brokers do not compare what a reference under `allOf` points to. */
+const hidden = (definition: object) => JSON.stringify({ allOf: [{ $ref: "#/$defs/a" }], $defs: { a: definition } });
+const withType = (type: string) => hidden({ properties: { a: { type } } });
+
 describe("check: incompatibilities that brokers miss", () => {
   const header = "danube: the broker's check does not cover these possible incompatibilities:\n  ";
 
   test("fails if an Avro field type is incompatible with earlier versions", async () => {
-    const subject = await subjectWith(record("a"), record("a", "b"));
-    const path = await file(record("a").replace("long", "string"));
+    const subject = await subjectWith(record("a"), record("a", "b"), record("b"));
+    const path = await file(record("a").replace('"long"', '"string","default":""'));
     const warning = "messages of versions 1, 2: a: written as long, read as string";
     const args = ["check", subject, path, "--type", "avro"];
     const ended = await schema([...args, "--no-strict"]);
@@ -262,31 +266,25 @@ describe("check: incompatibilities that brokers miss", () => {
     });
   });
 
-  test.each<[string, string, string, string]>([
-    [
-      "json",
-      '{"properties":{"a":{"properties":{"b":{"type":"string"}}}}}',
-      '{"properties":{"a":{"properties":{"b":{"type":"null"}}}}}',
-      "messages of version 1: a.b: written as string, read as null",
-    ],
-  ])("%s: with --no-strict, warns about the change from %s to %s", async (type, before, next, warning) => {
+  test("with --no-strict, warns about a change of a JSON Schema", async () => {
     const subject = newSubject();
-    await schema(["register", subject, "--type", type], before);
-    const { code, stderr } = await schema(["check", subject, "--type", type, "--no-strict"], next);
+    await schema(["register", subject, "--type", "json"], withType("string"));
+    const { code, stderr } = await schema(["check", subject, "--type", "json", "--no-strict"], withType("null"));
+    const warning = "messages of version 1: a: written as string, read as null";
     expect({ code, stderr }).toEqual({ code: 0, stderr: `${header}${warning}\n` });
   });
 
   test("does not call a definition compatible that it cannot compare", async () => {
-    const subject = newSubject();
-    await schema(["register", subject, "--type", "avro"], record("a"));
-    const result = await schema(["check", subject, "--type", "avro"], record("a").replace("long", "double"));
+    // Brokers accept an empty union, but avsc does not.
+    const subject = await subjectWith(record("a").replace('"long"', "[]"));
+    const result = await schema(["check", subject, "--type", "avro"], record());
     expect(result).toMatchObject({ code: 1, stdout: `${subject}: compatibility unknown\n` });
   });
 
   test("refuses a tuple that is closed, although an upgrade of Zod looks the same", async () => {
     const subject = newSubject();
     const definition = (limits = {}) =>
-      JSON.stringify({ properties: { point: { type: "array", prefixItems: [{ type: "number" }], ...limits } } });
+      hidden({ properties: { point: { type: "array", prefixItems: [{ type: "number" }], ...limits } } });
     await schema(["register", subject, "--type", "json"], definition());
     const closed = definition({ items: false, minItems: 1 });
     const { code, stdout } = await schema(["check", subject, "--type", "json"], closed);
@@ -326,7 +324,12 @@ test.each([
   expect(result).toMatchObject({ code: 0, stderr: expect.stringMatching(`^danube: SCHEMA_IGNORED: .*${warning}`) });
 });
 
-const withType = (type: string) => JSON.stringify({ properties: { a: { items: { type } } } });
+test("check passes a rollback that the broker's check rejects, unless a mode is given", async () => {
+  const subject = await subjectWith(record("a", "b"), record("a"));
+  const args = ["check", subject, "--type", "avro"];
+  expect(await schema(args, record("a", "b"))).toEqual({ code: 0, stdout: `${subject}: compatible\n`, stderr: "" });
+  expect(await schema([...args, "--compatibility", "backward"], record("a", "b"))).toMatchObject({ code: 1 });
+});
 
 test("register needs --no-strict for a breaking change, and check passes a rollback", async () => {
   const subject = newSubject();

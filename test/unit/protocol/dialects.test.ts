@@ -209,16 +209,10 @@ describe("protocol 0.6", () => {
     expect(warnings().map(({ code }) => code)).toEqual(["RETENTION_IGNORED"]);
   });
 
-  test("calls CreateProducer twice to bind a schema to a new topic", async () => {
-    for (const [schema, isNew, calls] of [
-      [text("s"), true, 2],
-      [text("s"), false, 1],
-      [defaultSchema, true, 1],
-    ] as const) {
-      const { produce, count } = setUp("0.6", handlers);
-      await produce(schema, { isNew });
-      expect(count("createProducer")).toBe(calls);
-    }
+  test("calls CreateProducer once for a new topic with a schema", async () => {
+    const { produce, count } = setUp("0.6", handlers);
+    await produce(text("s"), { isNew: true });
+    expect(count("createProducer")).toBe(1);
   });
 
   test("caches the schema until a schema-related failure occurs", async () => {
@@ -227,7 +221,7 @@ describe("protocol 0.6", () => {
       ...handlers,
       createProducer() {
         if (fails-- > 0) {
-          throw new CallFailure("status", "Failed to assign schema 's' to topic", { status: Code.FailedPrecondition });
+          throw new CallFailure("status", "schema subject 's' is not registered", { status: Code.Internal });
         }
         return { producerId: 1n };
       },
