@@ -210,7 +210,8 @@ export const createRows: ErrorRow[] = [
         Object.assign(schemaRef ?? {}, { subject: unknown });
       });
       const options = { topic: context.topic(), schema: text(context.subject()) };
-      return creating(context.connect([once(tamper)]).createProducer(options));
+      // The failed call has created the topic, so the wait for its owner counts as a second operation.
+      return { ...creating(context.connect([once(tamper)]).createProducer(options)), calls: 2 };
     },
   },
   {
