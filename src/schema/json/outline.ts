@@ -7,13 +7,13 @@ import { isEqual, typeOf } from "./evolution-values.ts";
 import { linkOutline, outlineReference, splitOutline } from "./outline-link.ts";
 import type { SchemaNode } from "./standard/constraints.ts";
 
-/** The keywords that brokers compare, apart from `type`, `enum`, `const` and `$ref`, by the type that they constrain. */
-const keywordsByType: Readonly<Record<string, readonly string[]>> = {
-  number: ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"],
-  string: ["minLength", "maxLength", "pattern", "format"],
-  array: ["items", "minItems", "maxItems", "uniqueItems"],
-  object: ["properties", "required", "additionalProperties", "minProperties", "maxProperties"],
-};
+/** The keywords that brokers compare, apart from `type`, `enum`, `const` and `$ref`. None of them rejects `null`. */
+// biome-ignore format: a list of words
+const constraintKeywords: readonly string[] = [
+  "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf", "minLength", "maxLength", "pattern",
+  "format", "items", "minItems", "maxItems", "uniqueItems", "properties", "required", "additionalProperties",
+  "minProperties", "maxProperties",
+];
 
 /** The keywords that brokers skip. */
 const annotations = /^(\$(schema|id|comment|defs)|title|description|default|examples|deprecated|readOnly|writeOnly)$/;
@@ -21,8 +21,7 @@ const annotations = /^(\$(schema|id|comment|defs)|title|description|default|exam
 /** Brokers reject a larger definition. */
 const maxDefinitionBytes = 256 * 1024;
 
-const isCompared = (keyword: string) =>
-  /^(type|enum|const)$/.test(keyword) || Object.values(keywordsByType).some((names) => names.includes(keyword));
+const isCompared = (keyword: string) => /^(type|enum|const)$/.test(keyword) || constraintKeywords.includes(keyword);
 
 const pick = (node: SchemaNode, isKept: (keyword: string, value: unknown) => boolean): SchemaNode =>
   Object.fromEntries(Object.entries(node).filter(([keyword, value]) => isKept(keyword, value)));
@@ -98,15 +97,11 @@ function join(outlines: readonly unknown[]): SchemaNode {
     const values = branches.flatMap((branch) => valuesOf(branch) ?? []);
     node["enum"] = [...new Map(values.map((value) => [JSON.stringify(value), value])).values()];
   }
-  // A keyword ignores the values of other types, so it stays if all branches of its own type have it.
-  for (const [type, keywords] of Object.entries(keywordsByType)) {
-    const ofType = branches.filter((branch) =>
-      typesOf(branch).some((own) => own.replace("integer", "number") === type),
-    );
-    for (const keyword of ofType.length > 0 ? keywords : []) {
-      const values = ofType.map((branch) => branch[keyword]);
-      node[keyword] = values.includes(undefined) ? undefined : joinKeyword(keyword, values);
-    }
+  // A keyword must not appear with a new branch, which brokers would take for a new constraint.
+  const others = branches.filter((branch) => typesOf(branch).some((type) => type !== "null"));
+  for (const keyword of constraintKeywords) {
+    const values = others.map((branch) => branch[keyword]);
+    node[keyword] = values.length === 0 || values.includes(undefined) ? undefined : joinKeyword(keyword, values);
   }
   return pick(node, (_, value) => value !== undefined);
 }

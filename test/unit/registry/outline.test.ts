@@ -62,6 +62,7 @@ const safeEdits: [name: string, before: object, after: object][] = [
   ["a nullable enum gains a value", of(z.enum(["a", "b"]).nullable()), of(z.enum(["a", "b", "c"]).nullable())],
   ["an integer becomes nullable", of(z.int()), of(z.int().nullable())],
   ["an enum with a fallback gains a value", of(z.enum(["a"]).catch("a")), of(z.enum(["a", "b"]).catch("a"))],
+  ["a string may also be a list", of(z.string()), of(z.string().or(z.array(z.string()).max(2)))],
   ["a number is coerced", of(z.number()), of(z.coerce.number())],
   ["an object becomes loose", of(Address), of(Address.loose())],
   ["an item of a tuple becomes nullable", of(z.tuple([z.int()])), of(z.tuple([z.int().nullable()]))],
