@@ -1,3 +1,4 @@
+import { adminCases } from "./admin.ts";
 import { bufferReuseCases, interceptedBufferReuseCases } from "./buffer-reuse.ts";
 import { cases } from "./cases.ts";
 import { clusterCases } from "./cluster.ts";
@@ -28,6 +29,7 @@ export const allCases: readonly Case[] = [
   ...taskCases,
   ...plainCallCases,
   ...firstDeployCases,
+  ...adminCases,
   ...bufferReuseCases,
   ...interceptedBufferReuseCases,
 ];

@@ -1,7 +1,9 @@
+import { type Client, createClient } from "@connectrpc/connect";
 import { type ConnectOptions, connect, type Danube, type TransportName } from "@danube-messaging/client";
 import type { Admin, connectAdmin } from "@danube-messaging/client/admin";
 import type { Telemetry } from "@danube-messaging/client/otel";
 import type { openReader, Reader } from "@danube-messaging/client/testing";
+import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { type Feature, hasFeature, type Version } from "../../src/testing/versions/features.ts";
 import { type Connection, createConnection } from "../support/grpc-consumers.ts";
 import { sleep } from "../support/sleep.ts";
@@ -48,8 +50,10 @@ export interface CaseContext extends Fixture {
   read(topic: string, subscription?: string): Promise<Reader>;
   /** Reads every partition of `topic`, as {@link read} does. */
   readPartitions(topic: string, partitions: number, subscription?: string): Promise<Reader[]>;
-  /** Connects to the admin API of Danube 0.10 or later. */
-  admin(): Admin;
+  /** Connects to the admin API, by default at `adminUrl`. */
+  admin(url?: string): Admin;
+  /** Like `admin`, for plain gRPC calls. */
+  plainAdmin(url?: string): Client<typeof TopicAdmin>;
   /** Returns, for each topic, the brokers that claim to own it. */
   findOwners(topics: readonly string[]): Promise<string[][]>;
   /** Opens a connection for plain gRPC calls to the owner of a topic, as soon as one serves it. */
@@ -87,7 +91,7 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
   const clients: Danube[] = [];
   const admins: Admin[] = [];
   const readers: Reader[] = [];
-  const connections: Connection[] = [];
+  const connections: Pick<Connection, "cut">[] = [];
   const read = async (topic: string, subscription = "reader") => {
     // A reader must open within one attempt's timeout. Among similar names, its search for the owner can take as long
     // as a producer's, so it gets the default of `createTimeoutMs`.
@@ -119,13 +123,18 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
       read,
       readPartitions: (topic, partitions, subscription) =>
         Promise.all(Array.from({ length: partitions }, (_, i) => read(`${topic}-part-${i}`, subscription))),
-      admin() {
-        if (!connectAdmin || !fixture.adminUrl) {
+      admin(url = fixture.adminUrl) {
+        if (!connectAdmin || !url) {
           throw new Error("this case needs the admin API: set DANUBE_TEST_ADMIN_URL");
         }
-        const admin = connectAdmin(fixture.adminUrl);
+        const admin = connectAdmin(url);
         admins.push(admin);
         return admin;
+      },
+      plainAdmin(url = fixture.adminUrl as string) {
+        const { transport, close } = openTransport(url);
+        connections.push({ cut: close });
+        return createClient(TopicAdmin, transport);
       },
       findOwners: (topics) => findOwners(openTransport, fixture.brokerUrls, topics),
       async connectToOwner(topic) {

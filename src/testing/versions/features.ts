@@ -50,6 +50,7 @@ export type Feature =
   | "cursorTimer"
   | "exactNames"
   | "closeConsumer"
+  | "adminRedirects"
   | "oldConsumers"
   | "oldRouting";
 
@@ -142,6 +143,8 @@ export const features: Readonly<Record<Feature, VersionRange>> = {
   exactNames: { from: "0.23" },
   /** Consumers behave as in Danube 0.23, including CloseConsumer. Selects the tests that `oldConsumers` rules out. */
   closeConsumer: { from: "0.23" },
+  /** The admin API redirects requests to the owner or the leader, and has the other behaviours of Danube 0.23. */
+  adminRedirects: { from: "0.23" },
   // The last two differ from Danube 0.23 in several ways, which were changed in various releases from 0.17 on. The
   // embedded broker emulates all of them up to its generation "0.19".
   /**

@@ -36,7 +36,7 @@ async function start(sim: Simulation, options: BrokerOptions = {}, partitions?: 
 scenario.each([
   ["0.15", 1],
   ["0.15", 3],
-  ["0.17", 3],
+  ["0.23", 3],
   ["0.23", 1],
 ] as const)("Danube %s with %i brokers: metrics give an exact backlog", async (sim, generation, brokers) => {
   const { admin, publish, consume } = await start(sim, { generation, brokers });
@@ -119,12 +119,12 @@ scenario.each(["0.15", "0.23"] as const)("Danube %s: a non-reliable topic has on
   ]);
 });
 
-scenario.each([1, 3])("without metrics, %i newer brokers give an estimate", async (sim, brokers) => {
+scenario.each([1, 3])("without metrics, %i brokers give the exact backlog", async (sim, brokers) => {
   const { admin, publish, consume } = await start(sim, { generation: "0.23", brokers, metrics: false });
   await publish(30);
-  expect(await admin.subscriptions.backlog(topic)).toMatchObject([{ ...unknown, estimate: 30 }]);
+  expect(await admin.subscriptions.backlog(topic)).toMatchObject([{ ...unknown, backlog: 30, estimate: 30 }]);
   await consume(30);
-  expect(await admin.subscriptions.backlog(topic)).toMatchObject([{ ...unknown, estimate: 0 }]);
+  expect(await admin.subscriptions.backlog(topic)).toMatchObject([{ ...unknown, backlog: 0, estimate: 0 }]);
 });
 
 scenario("a partition that lacks the subscription has no estimate", async (sim) => {
@@ -134,19 +134,15 @@ scenario("a partition that lacks the subscription has no estimate", async (sim) 
   expect(await admin.subscriptions.backlog(topic)).toMatchObject([unknown, { estimate: 5 }]);
 });
 
-scenario("the estimate is the lower of the metrics and the stored cursor", async (sim) => {
-  const { admin, danube, publish, consume } = await start(sim, { generation: "0.17" });
+scenario("a listed name without a policy or a cursor has only an estimate", async (sim) => {
+  const { admin, danube, publish } = await start(sim, { generation: "0.23", metrics: false });
   await publish(100);
   await admin.subscriptions.seek(topic, "late", 96);
-  await danube.subscribe({ topic, subscription: "late" });
-  await danube.createProducer({ topic, subscriptions: [{ name: "new" }] });
-  await publish(20);
-  await consume(20, "new");
-  await publish(2);
+  await danube.createProducer({ topic, subscriptions: [{ name: "team/new" }] });
   expect(await admin.subscriptions.backlog(topic)).toMatchObject([
-    { subscription: "billing" },
-    { subscription: "late", backlog: undefined, estimate: 26 },
-    { subscription: "new", backlog: undefined, estimate: 2 },
+    { subscription: "billing", backlog: 100 },
+    { subscription: "late", backlog: 4 },
+    { subscription: "team", backlog: undefined, estimate: 100 },
   ]);
 });
 
@@ -155,7 +151,7 @@ scenario("on a newer broker, either source is enough, unless the metrics were as
   await publish(30);
   const metrics = "http://127.0.0.1:9/metrics";
   const cutOff = app.connectAdmin({ mapBrokerUrl: (url) => (url.endsWith("/metrics") ? metrics : url) });
-  expect(await cutOff.subscriptions.backlog(topic)).toMatchObject([{ ...unknown, estimate: 30 }]);
+  expect(await cutOff.subscriptions.backlog(topic)).toMatchObject([{ backlog: 30, published: undefined }]);
   expect(await rejection(admin.subscriptions.backlog(topic, { metrics }))).toMatchObject({ code: "UNAVAILABLE" });
 
   // The first call detects the version.

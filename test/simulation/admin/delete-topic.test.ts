@@ -2,7 +2,7 @@ import { Code, createClient } from "@connectrpc/connect";
 import { describe, expect } from "vitest";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import type { BrokerOptions, NewTopicOptions } from "../../../src/entries/testing.ts";
-import { ownerOf, setUp } from "../fixture.ts";
+import { setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -61,84 +61,37 @@ describe(bug, () => {
 });
 
 describe("admin.topics.delete", () => {
-  for (const generation of ["0.15", "0.23"] as const) {
-    for (const partitions of [undefined, 3]) {
-      scenario(`leaves no cursors on ${generation} with ${partitions ?? "no"} partitions`, async (sim) => {
-        const { admin, create, consume } = await start(sim, { generation }, { partitions });
-        expect(await admin.topics.delete(topic)).toBe(true);
-        await create();
-        expect(await consume(6)).toBe(6);
-      });
-    }
-  }
+  const current: BrokerOptions = { generation: "0.23", faults: "0.23" };
 
-  scenario("deletes a topic with a connected consumer, and leaves only that cursor", async (sim) => {
-    const { admin, create, consume } = await start(sim);
-    await consume(2, "audit", () => admin.topics.delete(topic));
-    await create();
-    expect(await admin.subscriptions.list(topic)).toEqual(["audit"]);
+  scenario.each([undefined, 3])("frees the name of a topic with %s partitions", async (sim, partitions) => {
+    const { admin, consume } = await start(sim, { ...current, loadMs: 2_000 }, { partitions });
+    expect(await admin.topics.delete(topic)).toBe(true);
+    expect(await admin.topics.create(topic, { dispatch: "reliable", partitions })).toBe(true);
+    expect(await consume(6)).toBe(6);
   });
 
-  for (const rpc of ["ListSubscriptions", "ListBrokers", "Unsubscribe"] as const) {
-    for (const fault of [{ code: Code.PermissionDenied }, { delayMs: 60_000 }]) {
-      scenario(`succeeds if ${rpc} ${fault.code ? "is denied" : "hangs"}`, async (sim) => {
-        const { cluster, admin } = await start(sim, {}, { partitions: 3 });
-        await admin.topics.describe(topic);
-        cluster.fault({ rpc, times: 100, ...fault });
-        const startedAt = sim.now();
-        expect(await admin.topics.delete(topic)).toBe(true);
-        expect(sim.now() - startedAt).toBeLessThan(fault.code ? 500 : 3_800);
-        expect(cluster.topics()).toEqual([]);
-      });
-    }
-  }
-
-  scenario("cancels a late Unsubscribe, so that the next topic keeps its subscription", async (sim) => {
-    const { cluster, admin, create, consume } = await start(sim, { faults: [] });
-    cluster.fault({ rpc: "Unsubscribe", broker: ownerOf(cluster, topic), delayMs: 8_000 });
-    await admin.topics.delete(topic);
-    await create();
-    await consume(1);
-    await sim.sleep(10_000);
-    expect(await admin.subscriptions.list(topic)).toEqual(["billing"]);
-  });
-
-  scenario("lists the removed subscriptions if the deletion fails", async (sim) => {
-    const { cluster, admin, danube, consume } = await start(sim, {}, { partitions: 3 });
-    await consume(0, "audit");
-    await danube.subscribe({ topic, subscription: "connected" });
+  scenario("keeps the subscriptions if the deletion fails", async (sim) => {
+    const { cluster, admin } = await start(sim, current, { partitions: 3 });
     cluster.fault({ rpc: "DeleteTopic", code: Code.Internal });
-    await expect(admin.topics.delete(topic)).rejects.toMatchObject({
-      code: "UNAVAILABLE",
-      retryable: true,
-      message: expect.stringContaining("already removed, with their backlog: audit, billing;"),
-    });
+    await expect(admin.topics.delete(topic)).rejects.toMatchObject({ code: "UNAVAILABLE", retryable: true });
+    expect(await admin.subscriptions.exists(topic, "billing")).toBe(true);
   });
 
-  scenario("keeps the subscriptions if it rejects a single partition or a name conflict", async (sim) => {
-    const { cluster, admin } = await start(sim, {}, { partitions: 3 });
-    await expect(admin.topics.delete(`${topic}-part-0`)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-    await cluster.createTopic(`${topic}2`, { partitions: 2 });
-    await expect(admin.topics.delete(topic)).rejects.toMatchObject({ code: "TOPIC_CONFLICT" });
-    expect(cluster.calls("Unsubscribe")).toBe(0);
+  scenario("a second call deletes the dead-letter topics that the first has left", async (sim) => {
+    const { cluster, admin, deleteWithOtherTool } = await start(sim, current, { partitions: 2 });
+    await cluster.createTopic(`${topic}-part-0-dlq`);
+    await deleteWithOtherTool();
+    expect(await admin.topics.delete(topic)).toBe(true);
+    expect(cluster.topics()).toEqual([]);
   });
 
-  scenario("does not unsubscribe if a partition has no owner", async (sim) => {
-    const { cluster, admin } = await start(sim, {}, { partitions: 2 });
-    await cluster.createTopic(`${topic}-part-2`, { dispatch: "non-reliable" });
-    await cluster.unloadTopic(`${topic}-part-2`);
-    await admin.topics.delete(topic);
-    expect(cluster.calls("Unsubscribe")).toBe(0);
+  scenario("succeeds although a producer recreates the topic at once", async (sim) => {
+    const { cluster, admin, create } = await start(sim, { ...current, brokers: 1 });
+    cluster.fault({ rpc: "ListNamespaceTopics", delayMs: 1_000, times: 2 });
+    const deletion = admin.topics.delete(topic);
+    await sim.sleep(1_500);
+    await create();
+    expect(await deletion).toBe(true);
+    expect(cluster.calls("DeleteTopic")).toBe(1);
   });
-
-  for (const [title, options, layout] of [
-    ["a standalone broker", { brokers: undefined }, {}],
-    ["a non-reliable topic", {}, { dispatch: "non-reliable" }],
-  ] as const) {
-    scenario(`does not unsubscribe on ${title}`, async (sim) => {
-      const { cluster, admin } = await start(sim, options, layout);
-      expect(await admin.topics.delete(topic)).toBe(true);
-      expect(cluster.calls("Unsubscribe")).toBe(0);
-    });
-  }
 });

@@ -50,7 +50,7 @@ async function start(sim: Simulation) {
     const owner = String(ownerOf(cluster, topic));
     const others = (await admin.brokers.list()).filter(({ id, status }) => id !== owner && status === "active");
     for (const { id } of others) {
-      await admin.brokers.unload(id, { namespaces: ["none"] });
+      await admin.brokers.unload(id);
     }
     await cluster.unloadTopic(topic);
     await Promise.all(others.map(({ id }) => admin.brokers.activate(id)));

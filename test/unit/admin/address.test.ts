@@ -36,15 +36,17 @@ async function connected(options: AdminOptions | string, ports: Record<string, s
 const defaultUrl = "http://127.0.0.1:50051";
 
 describe("separate admin port (Danube 0.16 and earlier)", () => {
+  const startOld = () => start({ generation: "0.15" });
+
   test("finds the admin port from the client URL", async () => {
-    const broker = await start();
+    const broker = await startOld();
     const { topics } = await connected(broker.urls[0] as string, { [defaultUrl]: broker.adminUrl });
     expect(await topics.create(orders, { dispatch: "reliable" })).toBe(true);
     expect(broker.topics()).toMatchObject([{ topic: orders }]);
   });
 
   test("does not modify a different cluster that listens on the default admin port", async () => {
-    const [broker, other] = [await start(), await start()];
+    const [broker, other] = [await startOld(), await startOld()];
     await other.createTopic(orders);
     const { topics } = await connected(broker.urls[0] as string, { [defaultUrl]: other.adminUrl });
     await expect(topics.delete(orders)).rejects.toMatchObject({
@@ -56,14 +58,14 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
   });
 
   test("rejects with UNSUPPORTED if ListBrokers is denied on the default admin port", async () => {
-    const broker = await start();
+    const broker = await startOld();
     broker.fault({ rpc: "ListBrokers", ...denied });
     const { topics } = await connected(broker.urls[0] as string, { [defaultUrl]: broker.adminUrl });
     await expect(topics.delete(orders)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 
   test("rejects with UNSUPPORTED if nothing listens on the default admin port", async () => {
-    const broker = await start();
+    const broker = await startOld();
     const { topics } = await connected(broker.urls[0] as string);
     await expect(topics.delete(orders)).rejects.toMatchObject({
       code: "UNSUPPORTED",
@@ -72,7 +74,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
   });
 
   test("applies mapBrokerUrl before checking that the admin port belongs to the same cluster", async () => {
-    const broker = await start();
+    const broker = await startOld();
     const [published, advertised] = ["http://127.0.0.1:16650", broker.urls[0] as string];
     const ports = { [published]: advertised, [defaultUrl]: broker.adminUrl };
     const unmapped = await connected(published, ports);
@@ -89,7 +91,7 @@ describe("separate admin port (Danube 0.16 and earlier)", () => {
     ["https://danube.example", "https://danube.example:50051"],
     ["http://[::1]:6650", "http://[::1]:50051"],
   ])("probes the admin port using the scheme and host of %s", async (url, expectedUrl) => {
-    const broker = await start();
+    const broker = await startOld();
     const { topics, dialed } = await connected(url, {
       [url]: broker.urls[0] as string,
       [expectedUrl]: broker.adminUrl,

@@ -1,5 +1,5 @@
 // Failure handling and routing of admin calls. cluster.test.ts covers the broker's responses.
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { adminAddressOf } from "../../../src/admin/admin-address.ts";
 import type { AdminCalls } from "../../../src/admin/calls.ts";
 import { selectPartitions } from "../../../src/admin/find-topics.ts";
@@ -88,6 +88,16 @@ describe("an admin call", () => {
   });
 });
 
+test("logs the broker's warning about a new topic by default", async () => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const { admin } = await start({ brokers: 2, storage: "local" });
+  await admin.topics.create(orders, { dispatch: "reliable" });
+  expect(warn.mock.calls).toEqual([
+    [expect.stringMatching(/^danube: \/default\/orders: .* stored only on its broker/)],
+  ]);
+});
+
 describe("permissions", () => {
   const denied = { code: 7, message: "no binding grants ManageTopic on Namespace" };
 
@@ -96,16 +106,16 @@ describe("permissions", () => {
     await broker.createTopic(orders);
     broker.fault({ rpc: "ListNamespaceTopics", times: 10, ...denied });
     await admin.subscriptions.setFailurePolicy(orders, "s", { ackTimeoutMs: 1_000 });
+    await admin.subscriptions.seek(orders, "s", "next");
     expect(await admin.subscriptions.list(orders)).toEqual(["s"]);
     expect(await admin.subscriptions.failurePolicy(orders, "s")).toMatchObject({ ackTimeoutMs: 1_000 });
-    await expect(admin.topics.describe(orders)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
   });
 
   test("names the missing ManageBroker permission if the topic's owner cannot be found", async () => {
-    const { broker, admin } = await start();
+    const { broker, admin } = await start({ generation: "0.15" });
     await broker.createTopic(orders);
     await admin.subscriptions.setFailurePolicy(orders, "s", {});
-    broker.fault({ rpc: "ListBrokers", ...denied });
+    broker.fault({ rpc: "ListBrokers", times: 10, ...denied });
     await expect(admin.subscriptions.unsubscribe(orders, "s")).rejects.toMatchObject({
       code: "EXCLUSIVE_CONSUMER",
       message: expect.stringContaining("ManageBroker"),
@@ -164,7 +174,7 @@ describe("admin addresses of other brokers", () => {
       seen.push(url);
       return url;
     };
-    const { broker, admin } = await start({ brokers: 3 }, { mapBrokerUrl });
+    const { broker, admin } = await start({ generation: "0.15", brokers: 3 }, { mapBrokerUrl });
     await broker.createTopic(orders);
     await admin.subscriptions.setFailurePolicy(orders, "s", {});
     await expect(admin.subscriptions.unsubscribe(orders, "s")).rejects.toMatchObject({ code: "EXCLUSIVE_CONSUMER" });

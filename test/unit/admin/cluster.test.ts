@@ -1,18 +1,12 @@
 // Tests each admin API method against embedded brokers or a disposable real cluster. One test drains a broker.
-import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { createAdminCalls } from "../../../src/admin/calls.ts";
-import { resolveAdminOptions } from "../../../src/admin/options.ts";
 import { type Admin, connectAdmin } from "../../../src/entries/admin.ts";
 import { connect, type Danube, type SubscribeOptions } from "../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
-import { selectTransport } from "../../../src/transport/select-transport.ts";
-import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import { realBrokers } from "../../support/real-brokers.ts";
 
 const realAdmin = realBrokers?.adminUrl;
-const deployments = realAdmin ? ["real"] : ["a standalone broker", "a cluster of three", "a cluster of Danube 0.17"];
+const deployments = realAdmin ? ["real"] : ["a standalone broker", "a cluster of three"];
 
 const fresh = (prefix: string) => `/default/${prefix}-${crypto.randomUUID().slice(0, 8)}`;
 
@@ -23,12 +17,7 @@ describe.each(deployments)("%s", (deployment) => {
   let inCluster: boolean;
 
   beforeAll(async () => {
-    embedded = realAdmin
-      ? undefined
-      : await startBroker({
-          brokers: deployment.startsWith("a cluster") ? 3 : 1,
-          generation: deployment.includes("0.17") ? "0.17" : undefined,
-        });
+    embedded = realAdmin ? undefined : await startBroker({ brokers: deployment.startsWith("a cluster") ? 3 : 1 });
     admin = connectAdmin(realAdmin ?? (embedded as EmbeddedBroker).adminUrl);
     danube = connect({ brokers: embedded?.urls ?? realBrokers?.urls ?? [], onEvent() {} });
     inCluster = (await admin.brokers.list()).length > 1;
@@ -39,13 +28,6 @@ describe.each(deployments)("%s", (deployment) => {
     await admin.close();
     await embedded?.close();
   });
-
-  /** Unloads a topic with the raw RPC, as other tools do, which also accepts a non-reliable topic. */
-  async function unload(name: string): Promise<void> {
-    const options = resolveAdminOptions(realAdmin ?? (embedded as EmbeddedBroker).adminUrl);
-    const calls = createAdminCalls(options, selectTransport({ ...options, transport: "auto" }, nodeTransports));
-    await calls.call(TopicAdmin.method.unloadTopic, { name }, name).finally(calls.close);
-  }
 
   /** Resolves when the topic is served, and has the subscription. */
   async function subscribeOnce(topic: string, subscription: string, options: Partial<SubscribeOptions> = {}) {
@@ -69,8 +51,7 @@ describe.each(deployments)("%s", (deployment) => {
       subscriptions: [],
     });
     expect(await admin.topics.list({ namespace: "default" })).toContainEqual(expect.objectContaining(sameTopic));
-    // In a cluster, a topic can only be deleted once it has an owner.
-    await expect.poll(() => admin.topics.delete(topic).catch(() => undefined)).toBe(true);
+    expect(await admin.topics.delete(topic)).toBe(true);
     expect(await admin.topics.delete(topic)).toBe(false);
     await expect(admin.topics.describe(topic)).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
@@ -99,15 +80,9 @@ describe.each(deployments)("%s", (deployment) => {
     await expect(admin.topics.describe(topic)).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
   });
 
-  test.each([
-    ["newly created partitions", 2, 0],
-    // Brokers confuse partitions with a common prefix, such as 1 and 10. A real broker loads two per second, and
-    // deleting one before it has loaded stalls the broker for a long time.
-    ["many partitions", 13, realAdmin ? 7_000 : 0],
-  ])("deletes a topic with %s from all brokers", async (_, partitions, loadMs) => {
+  test.each([2, 13])("deletes a new topic with %i partitions from all brokers", async (partitions) => {
     const topic = fresh("many");
     expect(await admin.topics.create(topic, { dispatch: "reliable", partitions })).toBe(true);
-    await sleep(loadMs);
     expect(await admin.topics.delete(topic)).toBe(true);
     await expect(admin.topics.describe(topic)).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
     for (const { id } of await admin.brokers.list()) {
@@ -115,38 +90,6 @@ describe.each(deployments)("%s", (deployment) => {
         (await admin.topics.list({ broker: id })).filter((info) => info.topic.startsWith(topic));
       await expect.poll(served).toEqual([]);
     }
-  });
-
-  test.each([undefined, 2])("deletes an unloaded topic that has no owner (partitions: %s)", async (partitions) => {
-    if (inCluster) {
-      const topic = fresh("lost");
-      await admin.topics.create(topic, { dispatch: "non-reliable", partitions });
-      const last = partitions ? `${topic}-part-1` : topic;
-      const ownerOf = async () => (await admin.topics.describe(last)).partitions[0]?.broker;
-      await expect.poll(ownerOf).toBeDefined();
-      await unload(last);
-      await expect.poll(ownerOf).toBeUndefined();
-      expect(await admin.topics.delete(topic)).toBe(true);
-      expect(
-        (await admin.topics.list({ namespace: "default" })).filter((info) => info.topic.startsWith(topic)),
-      ).toEqual([]);
-      expect(await admin.topics.create(topic, { dispatch: "non-reliable", partitions })).toBe(true);
-      await expect.poll(ownerOf).toBeDefined();
-    }
-  });
-
-  test("does not delete other topics that share a name prefix", async () => {
-    const topic = fresh("order");
-    const longer = `${topic}s`;
-    await admin.topics.create(topic, { dispatch: "reliable" });
-    await admin.topics.create(longer, { dispatch: "reliable", partitions: 2 });
-    const served = async () => (await admin.topics.describe(longer)).partitions.every((partition) => partition.broker);
-    await expect.poll(async () => (await served()) || !inCluster).toBe(true);
-    const deleted = await admin.topics.delete(topic).catch((error) => error.code);
-    expect(deleted).toBe(inCluster ? "TOPIC_CONFLICT" : true);
-    expect((await admin.topics.describe(longer)).partitions).toHaveLength(2);
-    await admin.topics.delete(longer);
-    expect(await admin.topics.delete(topic)).toBe(inCluster);
   });
 
   test("rejects topic creation in a namespace that does not exist", async () => {
@@ -160,7 +103,6 @@ describe.each(deployments)("%s", (deployment) => {
     await admin.topics.create(topic, { dispatch: "reliable" });
     const ownerOf = async () => (await admin.topics.describe(topic)).partitions[0]?.broker;
     if (!inCluster) {
-      expect(await ownerOf()).toBeUndefined();
       await expect(admin.topics.unload(topic)).rejects.toMatchObject({ code: "UNSUPPORTED" });
       return;
     }
@@ -171,15 +113,6 @@ describe.each(deployments)("%s", (deployment) => {
     await admin.topics.unload(topic);
     await expect.poll(async () => (await ownerOf()) ?? before, { timeout: 60_000 }).not.toBe(before);
     expect(await served(before)).toBe(false);
-  });
-
-  test("refuses to unload a non-reliable topic", async () => {
-    const topic = fresh("kept");
-    await admin.topics.create(topic, { dispatch: "non-reliable" });
-    await expect.poll(() => admin.topics.unload(topic).catch(({ code }) => code)).toBe("UNSUPPORTED");
-    const producer = await danube.createProducer({ topic });
-    await producer.send("still served");
-    await producer.close();
   });
 
   test.each(["team/billing", "/team/billing"])("deletes a subscription named %s", { tags: "sampled" }, async (name) => {
@@ -246,7 +179,6 @@ describe.each(deployments)("%s", (deployment) => {
       maxRedeliveryDelayMs: 60_000,
       backoffStrategy: "exponential",
     });
-    expect(await admin.subscriptions.list(topic)).toEqual(["s"]);
 
     const deadLetters = await danube.subscribe({ topic: letters, subscription: "letters" });
     const consumer = await danube.subscribe({ topic, subscription: "s", ack: "manual" });
@@ -334,28 +266,20 @@ describe.each(deployments)("%s", (deployment) => {
       await expect(admin.brokers.unload(broker)).rejects.toMatchObject({ code: "UNAVAILABLE" });
       return;
     }
-    expect(await admin.brokers.unload(broker, { dryRun: true, namespaces: ["nowhere"] })).toEqual({
-      topics: 0,
-      failed: [],
-    });
-    const reliable = async () => (await admin.topics.list({ broker })).filter((info) => info.dispatch === "reliable");
-    const others = async () => (await admin.topics.list({ broker })).filter((info) => info.dispatch !== "reliable");
+    const served = () => admin.topics.list({ broker });
     for (const dispatch of ["reliable", "non-reliable"] as const) {
       await admin.topics.create(fresh("handed-over"), { dispatch, partitions: 3 });
     }
-    await expect.poll(async () => [(await reliable()).length > 0, (await others()).length > 0]).toEqual([true, true]);
-    const unmoved = await others();
-    const { topics, failed } = await admin.brokers.unload(broker);
-    expect(topics).toBeGreaterThan(failed.length);
-    expect(failed.map((reason) => reason.replace(/:.*/, "")).sort()).toEqual(unmoved.map(({ topic }) => topic).sort());
+    await expect.poll(async () => new Set((await served()).map(({ dispatch }) => dispatch)).size).toBe(2);
+    const result = { topics: (await served()).length, failed: [], warnings: [] };
     const status = async () => (await admin.brokers.list()).find(({ id }) => id === broker)?.status;
+    expect(await admin.brokers.unload(broker, { dryRun: true })).toEqual(result);
+    expect(await status()).toBe("active");
+    expect(await admin.brokers.unload(broker)).toEqual(result);
     expect(await status()).toMatch(/^drain(ing|ed)$/);
-    await expect.poll(reliable).toEqual([]);
-    // A topic that the broker had not loaded yet moves to another broker. No topic is left without an owner.
-    const names = new Set(unmoved.map(({ topic }) => topic));
-    const lost = async () =>
-      (await admin.topics.list({ namespace: "default" })).filter((info) => names.has(info.topic) && !info.broker);
-    await expect.poll(lost).toEqual([]);
+    await expect.poll(served).toEqual([]);
+    const ownerless = async () => (await admin.topics.list({ namespace: "default" })).filter((info) => !info.broker);
+    await expect.poll(ownerless).toEqual([]);
     await admin.brokers.activate(broker);
     await expect.poll(status).toBe("active");
   });

@@ -13,7 +13,7 @@ function follower(lagMs: number): AdminCalls {
     if (method.name.startsWith("Create")) {
       setTimeout(() => names.push(request.name), lagMs);
     }
-    return { namespaces: names, topics: names.map((name) => ({ name, delivery: "Reliable" })) };
+    return { warnings: [], namespaces: names, topics: names.map((name) => ({ name, delivery: "Reliable" })) };
   }
   return { call } as unknown as AdminCalls;
 }
