@@ -51,6 +51,8 @@ test.concurrent.each(types)("%s: allows ten unacknowledged messages at a time", 
   const { topic, send } = await publisher();
   const consumer = await subscriber({ topic, type });
   const stream = consumer.receive();
+  // A real broker repeats a message that is published while the stream is opening.
+  await stream.accepted;
   await send(...numbered(15));
   const open = await stream.count(10);
   await sleep(200);
