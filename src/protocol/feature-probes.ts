@@ -61,9 +61,9 @@ const missingSubject = "danube-js: no schema";
 
 /**
  * Asks the owner for a topic's dispatch. No consumer call returns it, so this function requests a reliable producer with
- * a nonexistent schema. Brokers check the dispatch first and then reject the schema, so the request has no side effect.
- * Never rejects. The result is `"unknown"` without a response, without the permission to produce, and on Danube 0.5 and
- * earlier.
+ * a nonexistent schema. Brokers check the dispatch first. A reliable topic then rejects the schema if it has a subject,
+ * and otherwise registers the producer, which shares the default producers' name. Never rejects. The result is
+ * `"unknown"` without a response, without the permission to produce, and on Danube 0.5 and earlier.
  *
  * @param isConfirmed Whether `target` has just been found to serve the topic. Otherwise, a lookup comes first, because
  * the request would create a missing topic, and could make a former owner reclaim it.
@@ -87,6 +87,7 @@ export async function queryDispatch(
   try {
     if (isConfirmed || (await hasLoaded((rpc, query) => brokers.unary(target, rpc, query, options), topicName))) {
       await brokers.unary(target, createProducer, request, options);
+      return "reliable";
     }
     return "unknown";
   } catch (reason) {
@@ -94,6 +95,6 @@ export async function queryDispatch(
     if (dispatchMismatchPattern.test(response)) {
       return "non-reliable";
     }
-    return response.includes(missingSubject) ? "reliable" : "unknown";
+    return response.includes(missingSubject) || /^Producer limit/.test(response) ? "reliable" : "unknown";
   }
 }

@@ -91,8 +91,10 @@ function compareSameKind(writer: AvroType, reader: AvroType): string | undefined
 }
 
 function compareFields({ fields: written = [] }: AvroType, { fields = [] }: AvroType): string | undefined {
+  // A field is not found if a later field has its name as an alias.
+  const visible = written.filter(({ name }, i) => !written.slice(i + 1).some(({ aliases }) => aliases.includes(name)));
   for (const { name, aliases, type, fallback } of fields) {
-    const [source] = [name, ...aliases].flatMap((candidate) => written.filter((field) => field.name === candidate));
+    const [source] = [name, ...aliases].flatMap((candidate) => visible.filter((field) => field.name === candidate));
     if (source && findAvroIncompatibility(source.type, type)) {
       return `${prefix} Field '${name}' in reader schema does not match the type in the writer schema`;
     }

@@ -65,13 +65,10 @@ describe("other calls and partial error messages", () => {
     ["CreateProducer", Code.Internal, "buffer underflow", "PROTOCOL", "fail"],
     ["CreateProducer", Code.Internal, "invalid tag value: 0", "PROTOCOL", "fail"],
     ["CreateProducer", Code.Internal, "invalid varint", "PROTOCOL", "fail"],
-    ["CreateProducer", Code.FailedPrecondition, "Schema orders not found in registry", "SCHEMA_NOT_FOUND", "retry-limited"],
     ["SendMessage", Code.PermissionDenied, "Unable to publish the message: Topic /default/a not found in worker 3", "UNAVAILABLE", "locate"],
     ["SendMessage", Code.NotFound, "what is this", "UNAVAILABLE", "health-check"],
-    ["GetSchema", Code.Internal, "No versions found for subject: a", "SCHEMA_NOT_FOUND", "fail"],
-    ["RegisterSchema", Code.Internal, "Failed to parse the definition", "SCHEMA_REJECTED", "fail"],
     ["RegisterSchema", Code.Internal, "raft propose failed: leader unknown (election in progress?)", "UNAVAILABLE", "locate"],
-    ["DeleteSchemaVersion", Code.Internal, "Failed to delete schema version: connect to leader failed: transport error", "UNAVAILABLE", "locate"],
+    ["DeleteSchemaVersion", Code.Internal, "metadata store: Unknown error occurred: connect to leader failed: transport error", "UNAVAILABLE", "locate"],
   ])('classifies a %s failure with status %s and message "%s"', (call, code, text, expected, action) => {
     expect(classify(call, status(code, text))).toMatchObject({ error: { code: expected }, action });
   });

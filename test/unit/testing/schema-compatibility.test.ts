@@ -139,6 +139,7 @@ describe("Avro", () => {
     ["a renamed record", record([]), record([], { name: "Person", aliases: ["User"] }), ...inBoth("The name must be the same")],
     ["a record with a decimal", of(decimal), { ...of(decimal), doc: "a" }, ...inBoth(mismatch)],
     ["a record with a duration", of(duration), { ...of(duration), doc: "a" }, ...inBoth(mismatch)],
+    ["a field whose name is another's alias", record([{ name: "a", type: "int" }, { name: "b", type: "int", aliases: ["a"] }]), of("int"), "Field 'a' in reader schema must have a default", ""],
     ["the place of a type's definition", pair(fixed(1), "F"), record([{ name: "b", type: fixed(1) }, { name: "a", type: "F" }]), "Field 'b'", mismatch],
   ])("%s", (...row) => expectErrors("avro", row));
 });
