@@ -56,7 +56,7 @@ test.each<[string, Release, Release]>([
   ["a number becomes a date", zod(z.number()), zod(z.date())],
   ["a string becomes a bigint", zod(z.string()), zod(z.bigint())],
   ["a date is no longer nullable", zod(z.date().nullable()), zod(z.date())],
-  ["a string becomes a URL", zod(z.string()), zod(z.url())],
+  ["a tuple's string becomes a URL", zod(z.tuple([z.string(), z.int()])), zod(z.tuple([z.url(), z.int()]))],
   ["a record's values become dates", zod(z.record(z.string(), z.number())), zod(z.record(z.string(), z.date()))],
   ["a fallback hides another type", zod(z.number()), zod(z.string().catch(""))],
   ["a coercion becomes a fallback", zod(z.coerce.string()), zod(z.string().catch(""))],
@@ -80,13 +80,19 @@ test.each<[string, Release, Release]>([
   ["a long is declared a timestamp", record("long"), record({ type: "long", logicalType: "timestamp-millis" })],
   ["an int becomes a double", record("int"), record("double")],
   ["a string becomes bytes", record("string"), record("bytes")],
-  [
-    "a hand-written schema gains a format, which is not enforced",
-    (s) => json(s, { schema: { type: "string" } }),
-    (s) => json(s, { schema: { type: "string", format: "uri" } }),
-  ],
 ])("is silent if %s", async (_, before, after) => {
   expect(await deployAll(before, after)).toEqual(["", ""]);
+});
+
+test("leaves a format that a hand-written schema gains to the broker, which refuses it", async () => {
+  const withFormat =
+    (format?: string): Release =>
+    (subject) =>
+      json(subject, { schema: { type: "string", format } });
+  expect(await deployAll(withFormat(), withFormat("uri"))).toEqual([
+    "",
+    expect.stringMatching(/^SCHEMA_INCOMPATIBLE: RegisterSchema .*'format'/),
+  ]);
 });
 
 test.each<[string, Release, Release, string]>([
@@ -110,7 +116,9 @@ test("warns once of a new break with a version that the latest one has already b
   const subject = crypto.randomUUID();
   const release = (fields: z.ZodRawShape) => json(subject, { schema: z.object(fields) });
   await registerSchema(danube, release({ cents: z.number(), code: z.string().optional() }));
-  await registerSchema(danube, release({ cents: z.number().min(0) }), { strict: false });
+  await danube.schemas.setCompatibility(subject, "none");
+  await registerSchema(danube, release({ cents: z.number().min(0) }));
+  await danube.schemas.setCompatibility(subject, "backward");
   const [a, code] = [z.boolean().optional(), z.number().optional()];
   const results: string[] = [];
   for (const fields of [{ a }, { code }, { code, a }]) {
@@ -142,8 +150,10 @@ describe("a schema without a definition", () => {
     for (const subject of [first, first, second]) {
       expect(await deploy(json(subject, { schema }))).toEqual(oneWarning(`${subject} has no definition`));
     }
-    expect(await deploy(zod(z.int())(first))).toEqual(oneWarning("version 1 does not describe"));
-    expect(await deploy(zod(z.number())(first))).toBe("");
+    // In the default mode, the broker refuses it.
+    await danube.schemas.setCompatibility(first, "forward");
+    expect(await deploy(zod(z.number())(first))).toEqual(oneWarning("version 1 does not describe"));
+    expect(await deploy(zod(z.int())(first))).toBe("");
   });
 
   test('is silent if its type has none, or in the mode "none"', async () => {
