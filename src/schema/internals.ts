@@ -12,12 +12,17 @@ export interface SchemaInternals {
     readonly snapshot?: Pick<Schema<unknown>, "subject" | "encode" | "decode">;
     /** Lists the reasons why a registered definition is certain to reject every message. */
     readonly findRejections?: ((registered: string) => string[]) | undefined;
+    /** Throws if the schema can only be used for reading. */
+    readonly checkWritable?: () => void;
   };
   readonly compare?:
     | (Pick<Comparator, "cautious" | "misreads"> & { readonly generated?: GeneratedDefinition | undefined })
     | undefined;
-  /** The `decode` that `decodeWith` stands in for. */
-  readonly decodeWith?: Pick<PayloadDecoder<unknown>, "decode">;
+  readonly decodeWith?: {
+    /** The `decode` that `decodeWith` stands in for. */
+    readonly decode?: PayloadDecoder<unknown>["decode"];
+    readonly needOf?: (payload: Uint8Array) => WriterSchemaNeed;
+  };
 }
 
 /** A definition that a schema library has generated. Another release may write the same schema differently. */
@@ -28,6 +33,9 @@ export interface GeneratedDefinition {
   /** Other definitions that accept the same values. A definition that the application has passed has none. */
   readonly forms: { readonly plain: string; withSharedOutline(latest: string): string | undefined } | undefined;
 }
+
+/** Whether decoding a payload needs the registered schema of its writer. An optional one only checks the result. */
+export type WriterSchemaNeed = "none" | "optional" | "required";
 
 type Part = keyof SchemaInternals;
 type Functions = { readonly [P in Part]?: object | undefined };

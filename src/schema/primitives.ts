@@ -3,6 +3,8 @@ import { utf8 } from "../lib/bytes.ts";
 import { checkString, kindOf } from "../lib/check.ts";
 import { asBytes } from "../lib/cross-realm.ts";
 import { getAwaitHint } from "../lib/json.ts";
+import { readBinaryDouble, readBinaryInt64 } from "./numbers/binary.ts";
+import { formatDouble, isInt64, parseDouble, parseInt64 } from "./numbers/decimal-text.ts";
 import { checkSchemaArguments, type Schema, type SchemaBeforeRegistry, type SchemaOptions } from "./schema.ts";
 
 // Schemas without a definition, which the broker identifies by their type alone.
@@ -65,11 +67,8 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
  * Creates a schema for signed 64-bit integers. Its type in the registry is `number`. `send` accepts a bigint or a safe
  * integer. Consumers receive a bigint.
  *
- * With Danube 0.6 or later, values are encoded as 8 bytes in big-endian order. These brokers require 4 or 8 bytes but
- * do not define a byte order.
- *
- * With Danube 0.5 and earlier, the schema type is Int64. Values are encoded as decimal text, because consumers of those
- * brokers expect that format.
+ * Values are sent as decimal text. Consumers also read an exact integer such as `42.0` or `1e3`, and stored values of 8
+ * big-endian bytes.
  *
  * @throws `TypeError` if the subject or an option is invalid.
  *
@@ -81,31 +80,31 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
  */
 export function int64(subject: string, options: SchemaOptions = {}): Schema<bigint | number, bigint> {
   checkSchemaArguments(subject, options);
-  return { subject, type: "number", ...options, ...int64Binary, beforeRegistry: int64Text };
+  return { subject, type: "number", ...options, ...int64Codec, beforeRegistry: int64Text };
 }
 
-const int64Binary = {
-  encode: (value: bigint | number) => encode64Bit((view) => view.setBigInt64(0, toInt64(value))),
-  decode: (data: Uint8Array) => to64BitView(data).getBigInt64(0),
+const int64Codec = {
+  encode: (value: bigint | number) => utf8.encode(String(toInt64(value))),
+  decode: (data: Uint8Array) => readBinaryInt64(data) ?? parseInt64(decoder.decode(data)),
 };
 
 const int64Text: SchemaBeforeRegistry<bigint | number, bigint> = {
   type: "Int64",
-  encode: (value) => utf8.encode(String(toInt64(value))),
-  decode: (data) => toInt64(parseInteger(decoder.decode(data))),
+  encode: int64Codec.encode,
+  decode: (data) => parseInt64(decoder.decode(data)),
 };
 
 /** Rejects a schema that wraps {@link int64} and replaces `method`, which Danube 0.5 and earlier would bypass. */
 export function rejectInt64Wrapper(schema: Partial<Schema<never, unknown>>, method: "encode" | "decode"): void {
-  if (schema.beforeRegistry === int64Text && schema[method] !== int64Binary[method]) {
-    const problem = `cannot use the custom "${method}" of schema ${schema.subject}, because int64() uses decimal text on Danube 0.5 and earlier`;
+  if (schema.beforeRegistry === int64Text && schema[method] !== int64Codec[method]) {
+    const problem = `cannot use the custom "${method}" of schema ${schema.subject}, because Danube 0.5 and earlier have their own type for int64()`;
     throw new DanubeError("UNSUPPORTED", `${problem}; convert the values outside the schema`);
   }
 }
 
 /**
  * Creates a schema for 64-bit floating-point numbers (IEEE 754). Its type in the registry is `number`. Values are
- * encoded as 8 bytes in big-endian order.
+ * sent as decimal text, so `send` rejects `NaN` and infinities. Consumers also read stored values of 8 big-endian bytes.
  *
  * @throws `TypeError` if the subject or an option is invalid.
  *
@@ -122,12 +121,13 @@ export function double(subject: string, options: SchemaOptions = {}): Schema<num
     type: "number",
     ...options,
     encode(value) {
-      if (typeof value !== "number") {
-        throw new TypeError(`"payload" must be a number, not ${kindOf(value)}`);
+      if (!Number.isFinite(value)) {
+        const received = typeof value === "number" ? value : kindOf(value);
+        throw new TypeError(`"payload" must be a finite number, not ${received}`);
       }
-      return encode64Bit((view) => view.setFloat64(0, value));
+      return utf8.encode(formatDouble(value));
     },
-    decode: (data) => to64BitView(data).getFloat64(0),
+    decode: (data) => readBinaryDouble(data) ?? parseDouble(decoder.decode(data)),
   };
 }
 
@@ -161,36 +161,13 @@ function copyBytes(data: Uint8Array): Uint8Array {
   return new Uint8Array(requireBytes(data));
 }
 
-const minInt64 = -0x8000_0000_0000_0000n;
-const maxInt64 = 0x7fff_ffff_ffff_ffffn;
-
 function toInt64(value: bigint | number): bigint {
   if (typeof value !== "bigint" && !Number.isSafeInteger(value)) {
     throw new TypeError(`"payload" must be a bigint or a safe integer, not ${kindOf(value)}`);
   }
   const integer = BigInt(value);
-  if (integer < minInt64 || integer > maxInt64) {
+  if (!isInt64(integer)) {
     throw new TypeError(`"payload" must be within the range of a signed 64-bit integer`);
   }
   return integer;
-}
-
-function parseInteger(text: string): bigint {
-  if (!/^[+-]?\d+$/.test(text)) {
-    throw new TypeError("expected an integer in decimal digits");
-  }
-  return BigInt(text);
-}
-
-function encode64Bit(write: (view: DataView) => void): Uint8Array {
-  const data = new Uint8Array(8);
-  write(new DataView(data.buffer));
-  return data;
-}
-
-function to64BitView(data: Uint8Array): DataView {
-  if (data.length !== 8) {
-    throw new TypeError(`expected 8 bytes for a number, received ${data.length}`);
-  }
-  return new DataView(data.buffer, data.byteOffset, 8);
 }

@@ -12,9 +12,19 @@ import {
 } from "./schema-checks.ts";
 import { raw, recordOf, recordWarnings } from "./support.ts";
 
-const encodings = ["datum", "container", "json"] as const;
 const row = recordOf({ name: "id", type: "int" }, { name: "note", type: "string", default: "" });
 const value = { id: 1, note: "x" };
+
+const utf8 = (text: string) => new TextEncoder().encode(text);
+const datumOf = (value: unknown) => avro("rows", { schema: row }).encode(value);
+
+/** A container file with one row. Every length is below 8,192, and so takes two bytes. */
+function containerOf(value: unknown): Uint8Array {
+  const sized = (data: Uint8Array) => [(data.length * 2) | 0x80, data.length >> 6, ...data];
+  const sync = new Uint8Array(16);
+  const header = [...utf8("Obj\x01\x02\x16avro.schema"), ...sized(utf8(JSON.stringify(row))), 0, ...sync];
+  return Uint8Array.of(...header, 2, ...sized(datumOf(value)), ...sync);
+}
 
 const user = recordOf(
   { name: "username", type: "string" },
@@ -33,26 +43,32 @@ const alice: User = { username: "alice", age: 30, active: true, email: null };
 /** Avro has a separate group because it generates code at run time, which some runtimes forbid. */
 export const avroCases: Case[] = [
   {
-    name: "round-trips an Avro record in the datum, container and JSON encodings",
+    name: "round-trips an Avro record",
     async run(context) {
       const users: User[] = [alice, { ...alice, username: "Bøb", age: -1, active: false }];
-      for (const encoding of encodings) {
-        const schema = avro<User>(context.subject(encoding), { schema: user, encoding });
-        const arrived = await roundTrip(context, schema, users);
-        // avsc returns instances of a generated class.
-        equal(
-          arrived.map((user) => ({ ...user })),
-          users.map((user) => ({ ...user })),
-          encoding,
-        );
-      }
+      const arrived = await roundTrip(context, avro<User>(context.subject(), { schema: user }), users);
+      // avsc returns instances of a generated class.
+      equal(
+        arrived.map((user) => ({ ...user })),
+        users.map((user) => ({ ...user })),
+      );
+    },
+  },
+  {
+    name: "a consumer with a JSON encoding reads Avro datums, containers and JSON from one topic",
+    needs: ["registry"],
+    async run(context) {
+      const { decode, decodeWith } = avro<object>(context.subject(), { schema: row, encoding: "json" });
+      const schema = { ...raw(context.subject(), "avro", row), decode, decodeWith };
+      const payloads = [datumOf(value), containerOf(value), utf8(JSON.stringify(value))];
+      equal(JSON.stringify(await roundTrip(context, schema, payloads)), JSON.stringify([value, value, value]));
     },
   },
   {
     name: "rejects a value that violates the Avro schema with SCHEMA_REJECTED",
     async run({ connect, topic, subject }) {
       const danube = connect();
-      const schema = avro<object>(subject(), { schema: row, encoding: "container" });
+      const schema = avro<object>(subject(), { schema: row });
       const { send } = await danube.createProducer({ topic: topic(), schema, dispatch: "reliable" });
       equal(await failure(send({ id: "x", note: "" })), "SCHEMA_REJECTED not-sent");
       equal(danube.status().counters.messagesAcknowledged, 0);
@@ -64,7 +80,7 @@ export const avroCases: Case[] = [
       const warnings: string[] = [];
       const danube = connect({ onEvent: recordWarnings(warnings) });
       const schema = (strict: boolean) =>
-        avro<object>(subject(), { schema: row, encoding: "json", ...(strict ? { register: false } : { strict }) });
+        avro<object>(subject(), { schema: row, ...(strict ? { register: false } : { strict }) });
       const create = (strict: boolean) =>
         danube.createProducer({ topic: topic(), schema: schema(strict), dispatch: "reliable" });
       const { send } = await create(false);
@@ -75,7 +91,7 @@ export const avroCases: Case[] = [
       equal(warnings.slice(before), []);
       equal(
         (await reader.take(2)).map(({ text }) => text),
-        [JSON.stringify(value), JSON.stringify(value)],
+        ["\x02\x02x", "\x02\x02x"],
       );
       equal(await failure((await create(true)).send({ ...value, note2: "lost" })), "SCHEMA_REJECTED not-sent");
     },
@@ -92,7 +108,7 @@ export const avroCases: Case[] = [
         { name: "exactly", type: { type: "long", logicalType: "timestamp-nanos" } },
         { name: "price", type: { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 } },
       );
-      const rows = avro<object>(context.subject(), { schema, encoding: "container" });
+      const rows = avro<object>(context.subject(), { schema });
       const numbers = [undefined, 5, 2 ** 40, 2n ** 62n, 0.1];
       const at = new Date();
       const values = numbers.map((number) => ({ long: 2n ** 62n + 1n, number, at, exactly: at, price: "-12.34" }));
@@ -100,46 +116,38 @@ export const avroCases: Case[] = [
     },
   },
   {
-    name: "tags Avro messages with the schema version in every encoding",
+    name: "tags Avro messages with the schema version",
     needs: ["registry"],
     async run(context) {
-      const danube = context.connect();
-      for (const encoding of encodings) {
-        const schema = avro(context.subject(encoding), { schema: row, encoding });
-        await registeredAs(danube, context, schema, "avro", value);
-      }
+      await registeredAs(context.connect(), context, avro(context.subject(), { schema: row }), "avro", value);
     },
   },
   {
-    name: "the Avro datum encoding rejects an unregistered definition with SCHEMA_MISMATCH",
+    name: "an Avro producer rejects an unregistered definition with SCHEMA_MISMATCH",
     needs: ["registry"],
     async run({ connect, topic, subject }) {
       const warnings: string[] = [];
       const danube = connect({ onEvent: recordWarnings(warnings) });
       const [old, schema] = [recordOf({ name: "a", type: "int" }), recordOf({ name: "b", type: "int", default: 0 })];
       await danube.schemas.register(subject(), { type: "avro", definition: old });
-      const create = (encoding: "datum" | "container") =>
-        danube.createProducer({ topic: topic(), schema: avro(subject(), { schema, encoding }) });
-      equal(await codeOf(create("datum")), "SCHEMA_MISMATCH");
+      equal(
+        await codeOf(danube.createProducer({ topic: topic(), schema: avro(subject(), { schema }) })),
+        "SCHEMA_MISMATCH",
+      );
       equal(await codeOf(danube.schemas.topicConfig(topic())), "TOPIC_NOT_FOUND");
       equal(warnings, []);
-      await create("container");
-      equal(warnings, ["SCHEMA_DIFFERS"]);
       equal((await danube.schemas.versions(subject())).length, 1, "versions");
     },
   },
   {
-    name: "payload validation accepts Avro containers and rejects the datum and JSON encodings",
+    name: "payload validation accepts Avro datums and rejects containers and JSON",
     needs: ["topicSchemaConfig"],
     async run(context) {
       const danube = context.connect();
-      const schemaFor = (encoding: (typeof encodings)[number]) =>
-        avro(context.subject(encoding), { schema: row, encoding });
       const rows = (label: string) => raw(context.subject(label), "avro", row);
-      await accepted(danube, context, "accepted", schemaFor("container"), [value]);
-      const container = schemaFor("container").encode(value);
-      await expectRejected(danube, context, "datum", rows("datums"), schemaFor("datum").encode(value), container);
-      await expectRejected(danube, context, "json", rows("jsons"), schemaFor("json").encode(value), container);
+      await accepted(danube, context, "accepted", avro(context.subject("accepted"), { schema: row }), [value]);
+      await expectRejected(danube, context, "container", rows("containers"), containerOf(value), datumOf(value));
+      await expectRejected(danube, context, "json", rows("jsons"), utf8(JSON.stringify(value)), datumOf(value));
       await expectRejected(danube, context, "nothing", rows("nothing"), new Uint8Array(0));
     },
   },
@@ -147,7 +155,7 @@ export const avroCases: Case[] = [
     name: 'the "enforce" policy accepts an Avro datum if payload validation is off',
     needs: ["topicSchemaConfig"],
     async run(context) {
-      const schema = avro(context.subject(), { schema: row, encoding: "datum" });
+      const schema = avro(context.subject(), { schema: row });
       const { send } = await checkedProducer(context.connect(), context, "marked", schema, { policy: "enforce" });
       await send(value);
     },
@@ -155,6 +163,6 @@ export const avroCases: Case[] = [
   {
     name: "falls back to a bytes schema for Avro if the broker has no schema registry",
     needs: ["inlineSchema"],
-    run: (context) => createRawProducer(context, avro(context.subject(), { schema: row, encoding: "datum" })),
+    run: (context) => createRawProducer(context, avro(context.subject(), { schema: row })),
   },
 ];

@@ -159,13 +159,13 @@ async function writeAvro(): Promise<void> {
     { name: "amount", type: { type: "bytes", logicalType: "decimal", precision: 9, scale: 2 } },
     { name: "referrer", type: ["null", "string"] },
   ];
-  const schema = avro("payments", { schema: { type: "record", name: "Payment", fields }, encoding: "plain-json" });
+  const schema = avro("payments", { schema: { type: "record", name: "Payment", fields } });
   const { send } = await danube.createProducer({ topic, schema, ...create });
   await send(
     { id: 2n ** 60n + 1n, amount: "12.30", referrer: "mail ✓" },
     { key: "ada", attributes: { source: "web" } },
   );
-  saveJson("schemas/plain-json.json", { schemas: await versionsOf("payments"), messages: messagesOf(topic) });
+  saveJson("schemas/avro.json", { schemas: await versionsOf("payments"), messages: messagesOf(topic) });
 
   const dumps = { schema: [], decimals: ["--schema", "topic", "--avro-decimals", "string"] };
   const consume = ["consume", topic, "--broker", broker.urls.join(), "--from", "beginning", "--count", "1", "--json"];

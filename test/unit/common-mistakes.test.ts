@@ -36,11 +36,7 @@ test.each([
   ["a Zod schema", () => json(Order as never), 'json("orders-value", { schema })'],
   ["an ArkType schema", () => json(type("string") as never), 'json("orders-value", { schema })'],
   ["the options", () => json({ schema: Order } as never), 'json("orders-value", { schema })'],
-  [
-    "an Avro schema",
-    () => Reflect.apply(avro, undefined, [{ type: "int" }]),
-    'avro("orders-value", { schema, encoding })',
-  ],
+  ["an Avro schema", () => Reflect.apply(avro, undefined, [{ type: "int" }]), 'avro("orders-value", { schema })'],
   ["a message", () => Reflect.apply(protobuf, undefined, [MsgIDSchema]), 'protobuf("orders-value", OrderSchema)'],
 ])("%s in place of the subject", (_, call, example) => {
   expect(call).toThrow(`"subject" must be a string that names the schema, as in ${example}`);

@@ -23,6 +23,12 @@ export function createPlainJsonDetector(type: avsc.Type): (json: unknown) => boo
   };
 }
 
+/** Whether the decimals of a payload prove that it is plain JSON. */
+export function hasDecimalPoints(type: avsc.Type, json: unknown): boolean {
+  const evidence = collectEvidence(type, json);
+  return evidence.includes("plain") && !evidence.includes("avro");
+}
+
 function collectEvidence(type: avsc.Type, json: unknown): Evidence[] {
   if (typeof json === "string" && type instanceof NamedLogicalType && type.attributes.logicalType === "decimal") {
     if (type.attributes.scale) {

@@ -5,12 +5,18 @@ import { escapeControls } from "../output.ts";
 import { UsageError } from "../usage.ts";
 import { type Payload, tryDecodeUtf8 } from "./payload.ts";
 
+/** The parts of a message that can be printed. */
+export type PrintedMessage = Pick<
+  Message<Payload>,
+  "id" | "topic" | "partition" | "offset" | "publishedAt" | "producer" | "key" | "attributes" | "bytes" | "payload"
+>;
+
 /** Formats a message for output. */
-type OutputFormat = (message: Message<Payload>) => Uint8Array;
+type OutputFormat = (message: PrintedMessage) => Uint8Array;
 
 /** The placeholders that `--format` supports. Where possible, they are the same as kcat's placeholders. */
 export const placeholders: Readonly<
-  Record<string, readonly [meaning: string, of: (message: Message<Payload>) => Payload]>
+  Record<string, readonly [meaning: string, of: (message: PrintedMessage) => Payload]>
 > = {
   "%s": ["message payload", ({ payload }) => payload],
   "%k": ["routing key", ({ key = "" }) => key],
@@ -40,7 +46,7 @@ export function createTemplateFormatter(template: string = "%s", customDelimiter
   return (message) => Buffer.concat([...parts.map((part) => Buffer.from(part(message) as string)), terminator]);
 }
 
-function compilePart(text: string): (message: Message<Payload>) => Payload {
+function compilePart(text: string): (message: PrintedMessage) => Payload {
   const field = placeholders[text];
   if (field) {
     return field[1];
@@ -68,17 +74,15 @@ function expandEscapes(text: string): string {
 }
 
 /** Formats a whole message as one line of JSON. `isJson` is true if the payload is already JSON. */
-export function createJsonFormatter(isJson: boolean): (message: Message<Payload>, schema?: object) => Uint8Array {
-  return (message, schema) => {
-    const { topic, partition, offset, publishedAt, producer, key, attributes, payload } = message;
-    const text = tryDecodeUtf8(payload);
-    const metadata = JSON.stringify({ topic, partition, offset, time: publishedAt, producer, key, attributes, schema });
-    const payloadMember =
-      text === undefined
-        ? `"payloadBase64":"${Buffer.from(payload as Uint8Array).toString("base64")}"`
-        : `"payload":${isJson ? text : JSON.stringify(text)}`;
-    return Buffer.from(`${metadata.slice(0, -1)},${payloadMember}}\n`);
-  };
+export function formatJson(message: PrintedMessage, isJson: boolean, schema?: object): Uint8Array {
+  const { topic, partition, offset, publishedAt, producer, key, attributes, payload } = message;
+  const text = tryDecodeUtf8(payload);
+  const metadata = JSON.stringify({ topic, partition, offset, time: publishedAt, producer, key, attributes, schema });
+  const payloadMember =
+    text === undefined
+      ? `"payloadBase64":"${Buffer.from(payload as Uint8Array).toString("base64")}"`
+      : `"payload":${isJson ? text : JSON.stringify(text)}`;
+  return Buffer.from(`${metadata.slice(0, -1)},${payloadMember}}\n`);
 }
 
 /** Formats a message as a line of JSON, with the fields that the official Danube CLI prints for `-o jsonl`. */
@@ -92,7 +96,7 @@ export function formatOfficialJsonLine({
   key,
   attributes,
   payload,
-}: Message<Payload>): Uint8Array {
+}: PrintedMessage): Uint8Array {
   const name = brokerTopicName(topic, partition);
   const metadata = {
     msg_id: id,

@@ -18,11 +18,11 @@ export const schemaOptions = {
     help: "schema to validate and encode each line with, and its registry subject. KIND is one of:",
     forms: {
       "json:": "JSON, sent unchanged",
-      "avro:": "Avro JSON or plain JSON, encoded as Avro",
+      "avro:": "Avro JSON or plain JSON, encoded as an Avro datum",
       "text:": "UTF-8 text",
       "bytes:": "arbitrary bytes",
-      "int64:": "integer, encoded as 8 big-endian bytes (or as decimal text before Danube 0.6)",
-      "double:": "floating-point number, encoded as 8 big-endian bytes",
+      "int64:": "64-bit integer, sent as decimal text",
+      "double:": "finite floating-point number, sent as decimal text",
     },
     heading: "Schemas",
   },
@@ -35,14 +35,7 @@ export const schemaOptions = {
   "avro-encoding": {
     type: "string",
     value: "ENCODING",
-    help: "encoding of Avro payloads",
-    forms: {
-      container:
-        "container file with an embedded schema, which any consumer can decode and brokers can validate (default)",
-      datum: "compact binary encoding; consumers need the writer's schema to decode it",
-      json: "Avro JSON encoding",
-      "plain-json": "JSON without union wrappers",
-    },
+    help: "encoding of Avro payloads; only datum, the default, can be sent",
   },
   "avro-decimals": {
     type: "string",
@@ -91,7 +84,12 @@ export async function createLineSchema(
   if (values.strict && values["no-strict"]) {
     throw new UsageError("--strict and --no-strict are mutually exclusive");
   }
-  const encoding = parseChoice("avro-encoding", values["avro-encoding"], ["container", "datum", "json", "plain-json"]);
+  const { "avro-encoding": encoding = "datum" } = values;
+  if (encoding !== "datum") {
+    throw new UsageError(
+      "--avro-encoding must be datum, because Danube's tools read nothing else; upgrade the consumers first, which then read datums too, and then remove the option",
+    );
+  }
   const options = { version: parseVersion(version), register: parseRegister(values.register) };
   const definition =
     file === undefined ? undefined : bundleIncludes(kind, await readSchemaFile(file), file, values.include);
@@ -105,7 +103,6 @@ export async function createLineSchema(
       subject,
       options,
       definition,
-      encoding,
       strict: !values["no-strict"],
       origin: originOf(values["avro-decimals"], isDump),
       isDump,

@@ -1,3 +1,4 @@
+import { parseDouble, parseInt64 } from "../../schema/numbers/decimal-text.ts";
 import type { Schema } from "../../schema/schema.ts";
 import { parseOrExplain } from "./json-syntax.ts";
 
@@ -33,32 +34,12 @@ export function parseTextLine(line: Uint8Array): string {
   return decodeLine(bomPreservingDecoder, line);
 }
 
-/** Parses an integer of any size. */
 export function parseIntegerLine(line: Uint8Array): bigint {
-  const text = decodeLine(bomStrippingDecoder, line).trim();
-  if (!/^[+-]?\d+$/.test(text)) {
-    throw new Error("expected an integer, such as -12");
-  }
-  return BigInt(text);
+  return parseInt64(decodeLine(bomStrippingDecoder, line).trim());
 }
 
-/** Parses a decimal number to the nearest double. Also accepts `NaN`, `inf` and `Infinity`. */
 export function parseNumberLine(line: Uint8Array): number {
-  const text = decodeLine(bomStrippingDecoder, line).trim();
-  if (/^nan$/i.test(text)) {
-    return Number.NaN;
-  }
-  if (/^[+-]?inf(inity)?$/i.test(text)) {
-    return text.startsWith("-") ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
-  }
-  if (!/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text)) {
-    throw new Error("expected a number, such as -12.5");
-  }
-  const value = Number(text);
-  if (!Number.isFinite(value)) {
-    throw new Error("the number is too large for 64 bits");
-  }
-  return value;
+  return parseDouble(decodeLine(bomStrippingDecoder, line).trim());
 }
 
 /** Parses a line as JSON. A custom `parse` function must throw a `SyntaxError` for invalid JSON. */

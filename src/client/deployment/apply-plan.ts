@@ -85,7 +85,9 @@ async function bindSubject(
 
 /** A producer creates the missing subscriptions without disturbing running consumers. It also checks the subject. */
 async function createSubscriptions({ danube, admin }: DeploymentClients, plan: DesiredTopic): Promise<void> {
-  const { topic, schema, dispatch } = plan;
+  const { topic, dispatch } = plan;
+  // This producer sends nothing, so it also accepts a schema that only consumers can use.
+  const schema = plan.schema && { ...plan.schema, encode: () => new Uint8Array() };
   const subscriptions = plan.subscriptions.length > 0 ? plan.subscriptions : undefined;
   const producer = await danube.createProducer<never>({ topic, schema, dispatch, subscriptions, admin, create: false });
   await producer.close();

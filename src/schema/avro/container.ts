@@ -1,41 +1,16 @@
-import type avsc from "avsc";
 import { getBuiltinModule } from "../../lib/builtin-module.ts";
 import { argumentError } from "../../lib/error-details.ts";
 import { LimitError } from "../limits.ts";
-import type { Buffer, BufferConstructor } from "./buffer.ts";
+import type { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 
-// Implements Avro object container files that hold a single record (specification 1.12, "Object Container Files"). avsc
-// only writes containers as a stream, which would yield the bytes after `send` has returned. The Avro schema of the
-// header is defined in the specification.
-
-/** The exports of `avsc`. They are passed as an argument, because the embedded broker loads the package on demand. */
-export type AvroLibrary = typeof avsc;
-
-/** Reads and writes Avro object container files. */
-export interface AvroContainers {
-  /** Builds a container file from one encoded record. */
-  writeContainer(definition: string, datum: Uint8Array): Uint8Array;
-  /** Reads a file's first block. Throws `TypeError` if the file is invalid or truncated. */
-  readBlock(file: Uint8Array): ContainerBlock;
-  /**
-   * Reads the record and its schema definition. Throws a `TypeError` if the file does not have exactly one record or
-   * uses an unsupported codec.
-   */
-  readRecord(file: Uint8Array): ContainerRecord;
-}
+// Reads Avro object container files that hold a single record (specification 1.12, "Object Container Files").
 
 interface ContainerRecord {
   definition: string;
   data: Uint8Array;
   /** The number of bytes that the budget of decoded values is based on. */
   size: number;
-}
-
-interface Header {
-  magic: Buffer;
-  meta: Record<string, Buffer>;
-  sync: Buffer;
 }
 
 /** A file's first block: `count` records, compressed with `codec`. */
@@ -62,9 +37,12 @@ const maxInflatedBytes = 64 * mebibyte;
  */
 const minCompressedSize = 24 * 1024;
 
-/** Whether the bytes begin like an object container file. */
-export function isContainer(file: Uint8Array): boolean {
-  return magic.every((byte, i) => file[i] === byte);
+/** The header's required key, with its length. */
+const schemaKey = "\x16avro.schema";
+
+/** Whether a payload is a container file, which may be corrupt. A datum can start with the magic bytes too. */
+export function isContainer(file: Buffer): boolean {
+  return magic.every((byte, i) => file[i] === byte) && file.includes(schemaKey);
 }
 
 type Zlib = { inflateRawSync(data: Uint8Array, options: object): Uint8Array };
@@ -102,57 +80,35 @@ function readMetadata(cursor: AvroCursor): { definition: string; codec: string }
   return metadata;
 }
 
-export function createAvroContainers(avsc: AvroLibrary): AvroContainers {
-  const header = avsc.Type.forSchema({
-    type: "record",
-    name: "org.apache.avro.file.Header",
-    fields: [
-      { name: "magic", type: { type: "fixed", name: "Magic", size: 4 } },
-      { name: "meta", type: { type: "map", values: "bytes" } },
-      { name: "sync", type: { type: "fixed", name: "Sync", size: 16 } },
-    ],
-  });
-  const long = avsc.Type.forSchema("long");
-  // Deno before 2.4 has no global Buffer.
-  const Buffer = long.toBuffer(0).constructor as unknown as BufferConstructor;
-
-  function writeContainer(definition: string, datum: Uint8Array): Uint8Array {
-    const sync = Buffer.from(crypto.getRandomValues(new Uint8Array(syncBytes)));
-    const meta = { "avro.schema": Buffer.from(definition), "avro.codec": Buffer.from("null") };
-    const headerBytes = header.toBuffer({ magic: Buffer.from(magic), meta, sync } satisfies Header);
-    return new Uint8Array(Buffer.concat([headerBytes, long.toBuffer(1), long.toBuffer(datum.length), datum, sync]));
+/** Reads a file's first block. Throws `TypeError` if the file is invalid or truncated. */
+function readBlock(file: Buffer): ContainerBlock {
+  const cursor = new AvroCursor(file);
+  cursor.position = magic.length;
+  const { definition, codec } = readMetadata(cursor);
+  const sync = cursor.bytes(syncBytes);
+  if (cursor.position === file.length) {
+    throw new TypeError("the container has no records");
   }
-
-  function readBlock(file: Uint8Array): ContainerBlock {
-    if (!isContainer(file)) {
-      throw new TypeError("the message is not an Avro object container file");
-    }
-    const cursor = new AvroCursor(Buffer.from(file.buffer, file.byteOffset, file.byteLength));
-    cursor.position = magic.length;
-    const { definition, codec } = readMetadata(cursor);
-    const sync = cursor.bytes(syncBytes);
-    if (cursor.position === file.length) {
-      throw new TypeError("the container has no records");
-    }
-    const count = cursor.int();
-    const data = cursor.bytes(cursor.int());
-    if (!cursor.bytes(syncBytes).equals(sync)) {
-      throw new TypeError("the container is truncated or corrupt");
-    }
-    return { definition, codec, count, data, isLast: cursor.position === file.length };
+  const count = cursor.int();
+  const data = cursor.bytes(cursor.int());
+  if (!cursor.bytes(syncBytes).equals(sync)) {
+    throw new TypeError("the container is truncated or corrupt");
   }
+  return { definition, codec, count, data, isLast: cursor.position === file.length };
+}
 
-  function readRecord(file: Uint8Array): ContainerRecord {
-    const { definition, codec, count, data, isLast } = readBlock(file);
-    if (count !== 1) {
-      throw new TypeError(`expected 1 record in the container's first block, received ${count}`);
-    }
-    if (!isLast) {
-      throw new TypeError("the container has more than one block; only single-record containers are supported");
-    }
-    const datum = codec === "null" ? data : inflate(codec, data);
-    return { definition, data: datum, size: Math.min(datum.length, Math.max(data.length, minCompressedSize)) };
+/**
+ * Reads the record and its schema definition from a payload that {@link isContainer} accepts. Throws a `TypeError` if the
+ * file does not have exactly one record or uses an unsupported codec.
+ */
+export function readRecord(file: Buffer): ContainerRecord {
+  const { definition, codec, count, data, isLast } = readBlock(file);
+  if (count !== 1) {
+    throw new TypeError(`expected 1 record in the container's first block, received ${count}`);
   }
-
-  return { writeContainer, readBlock, readRecord };
+  if (!isLast) {
+    throw new TypeError("the container has more than one block; only single-record containers are supported");
+  }
+  const datum = codec === "null" ? data : inflate(codec, data);
+  return { definition, data: datum, size: Math.min(datum.length, Math.max(data.length, minCompressedSize)) };
 }

@@ -251,11 +251,7 @@ test("rejects invalid messages without revealing their contents", async () => {
       sends(avro("a", { schema: record, encoding: "datum" }), { a: number, b: payload }),
       real,
     ],
-    "an Avro text": [
-      "SCHEMA_REJECTED",
-      sends(avro("a2", { schema: record, encoding: "json" }), { a: 1, b: payload }),
-      real,
-    ],
+    "an Avro text": ["SCHEMA_REJECTED", sends(avro("a2", { schema: record }), { a: 1, b: payload }), real],
     "a Protobuf value": ["TypeError", sends(protobuf("p", StreamMessageSchema), { requestId: payload }), real],
     "a Protobuf number": [
       "SCHEMA_REJECTED",

@@ -82,7 +82,7 @@ export async function types(danube: Danube): Promise<void> {
 
   const users = await danube.createProducer({
     topic,
-    schema: avro<Order>("orders", { schema: { type: "record" }, encoding: "container" }),
+    schema: avro<Order>("orders", { schema: { type: "record" } }),
   });
   await users.send({ id: "1", total: 2 });
   // @ts-expect-error: id must be a string

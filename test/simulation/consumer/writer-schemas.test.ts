@@ -1,10 +1,12 @@
 import { expect } from "vitest";
+import { toContainer } from "../../support/avro-writers.ts";
 import { setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const forever = { rpc: "GetSchema", times: Number.POSITIVE_INFINITY } as const;
+const record = (...fields: object[]) => ({ type: "record", name: "Order", fields });
 
 async function start(sim: Simulation, dispatch: "reliable" | "non-reliable" = "reliable", type?: "key-shared") {
   const fixture = await setUp(sim);
@@ -108,20 +110,51 @@ scenario.each([
   { fault: { code: 14 }, scale: 2, expected: ["12.30"] },
 ])("a JSON consumer checks the writer's scale only if it is available: %j", async (sim, { fault, scale, expected }) => {
   const { app, cluster, danube } = await setUp(sim);
-  const amount = (scale: number) =>
-    app.modules.avro<string>("orders-value", {
-      schema: { type: "bytes", logicalType: "decimal", precision: 9, scale },
-      encoding: "json",
-    });
-  const { send } = await danube.createProducer({ topic, schema: amount(2), dispatch: "reliable" });
+  const amount = (scale: number) => ({
+    schema: record({ name: "total", type: { type: "bytes", logicalType: "decimal", precision: 9, scale } }),
+  });
+  const writer = { ...app.modules.avro("orders-value", amount(2)), encode: (text: string) => Buffer.from(text) };
+  const { send } = await danube.createProducer({ topic, schema: writer, dispatch: "reliable" });
+  const schema = app.modules.avro<{ total: string }>("orders-value", { ...amount(scale), encoding: "json" });
   const outcomes: string[] = [];
   const deadLetter = (_: unknown, error: unknown) => outcomes.push((error as { code: string }).code);
-  const orders = await danube.subscribe({ topic, subscription: "billing", schema: amount(scale), deadLetter });
-  void orders.run(({ payload }) => outcomes.push(payload));
+  const orders = await danube.subscribe({ topic, subscription: "billing", schema, deadLetter });
+  void orders.run(({ payload }) => outcomes.push(payload.total));
   if (fault) {
     cluster.fault({ ...forever, ...fault });
   }
-  await send("12.30");
+  await send('{"total":"\\u0004Î"}');
   await sim.sleep(4_000);
   expect(outcomes).toEqual(expected);
 });
+
+scenario.each(["container", "json"] as const)(
+  "with the encoding %s, only datums wait for the registry, and they get no other message's fallback",
+  async (sim, encoding) => {
+    const { app, cluster, danube } = await setUp(sim);
+    const [id, day] = [
+      { name: "id", type: "int" },
+      { name: "day", type: { type: "int", logicalType: "date" } },
+    ];
+    const writer = app.modules.avro("orders-value", { schema: record(id, day) });
+    const unchanged = { ...writer, encode: (data: Uint8Array) => data };
+    const { send } = await danube.createProducer({ topic, schema: unchanged, dispatch: "reliable" });
+    const schema = app.modules.avro<{ id: number }>("orders-value", { schema: record(day, id), encoding });
+    const ids: number[] = [];
+    const orders = await danube.subscribe({ topic, subscription: "billing", schema });
+    void orders.run(({ payload }) => ids.push(payload.id));
+    const end = cluster.fault({ ...forever, code: 14 });
+    await send(toContainer(String(writer.definition), writer.encode({ id: 1, day: 9 })));
+    await send(
+      encoding === "json"
+        ? Buffer.from('{"id":2,"day":9}')
+        : toContainer(String(writer.definition), writer.encode({ id: 2, day: 9 })),
+    );
+    await send(writer.encode({ id: 3, day: 9 }));
+    await sim.sleep(8_000);
+    expect(ids).toEqual([1, 2]);
+    end();
+    await sim.until(() => ids.length === 3);
+    expect(ids).toEqual([1, 2, 3]);
+  },
+);

@@ -111,10 +111,10 @@ describe("a send that waits for the creation", () => {
     const { app, lazy, stored } = await start(sim);
     const definition = { type: "record", name: "Order", fields: [{ name: "id", type: "int" }] };
     const order = { id: 1 };
-    const sending = lazy({ schema: app.modules.avro("orders", { schema: definition, encoding: "json" }) }).send(order);
+    const sending = lazy({ schema: app.modules.avro("orders", { schema: definition }) }).send(order);
     order.id = 2;
     await sending;
-    expect(stored()).toEqual(['{"id":1}']);
+    expect(stored()).toEqual(["\x02"]);
   });
 
   scenario("is not encoded before a custom schema is prepared", async (sim) => {

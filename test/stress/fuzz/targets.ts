@@ -12,6 +12,7 @@ import { parseExact } from "../../../src/schema/long-numbers.ts";
 import { createWebFrameParser, isTrailer } from "../../../src/transport/fetch/grpc-web-frames.ts";
 import { failureOf } from "../../../src/transport/fetch/grpc-web-trailer.ts";
 import { receiveMessages } from "../../../src/wire/delivered-message.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import type { Random } from "../../support/random.ts";
 import { mutate, split } from "./mutate.ts";
 
@@ -64,7 +65,7 @@ const leaf = {
 const tree = { ...leaf, children: [leaf, leaf], next: leaf };
 
 function avroTarget(encoding: AvroEncoding): Target {
-  const { encode, decode } = avro("s", { schema: node, encoding });
+  const { encode, decode } = anyAvro("s", { schema: node, encoding });
   const seeds = [encode(leaf), encode(tree)];
   return (random) => outcome(() => decode?.(mutate(random.pick(seeds), random))) !== "rejected";
 }

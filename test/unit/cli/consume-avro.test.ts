@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
 import { createAvroJsonEncoder } from "../../../src/cli/produce/avro-lines.ts";
 import { avro } from "../../../src/schema/avro/avro.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 
 const record = (...fields: object[]) => ({ type: "record", name: "R", fields });
 const [a, b] = ["a", "b"].map((name) => ({ name, type: "string" })) as [object, object];
@@ -12,7 +13,7 @@ test.each<[string, object, object]>([
   ["reordered fields", record(b, a), { a: "A", b: "B" }],
   ["an additional field", record(a, b, { name: "n", type: "int" }), { a: "A", b: "B", n: 1 }],
 ])("decodes an Avro container file whose embedded schema has %s", (_, schema, value) => {
-  const file = avro("s", { schema, encoding: "container" }).encode(value);
+  const file = anyAvro("s", { schema, encoding: "container" }).encode(value);
   expect(decode?.(file)).toBe('{"a":"A","b":"B"}');
 });
 
@@ -21,19 +22,19 @@ test.each(["datum", "json", "plain-json"] as const)(
   (encoding) => {
     const schema = JSON.stringify(record(a, { name: "n", type: "int" }));
     const value = { a: "aa:bb:cc:dd:ee:ff", n: 17 };
-    const data = avro("s", { schema, encoding }).encode(value);
+    const data = anyAvro("s", { schema, encoding }).encode(value);
     expect(createAvroTextDecoder("s", schema).decode?.(data)).toBe(JSON.stringify(value));
   },
 );
 
 test("rejects an Avro container file with an incompatible schema", () => {
-  const file = avro("s", { schema: record(a), encoding: "container" }).encode({ a: "A" });
+  const file = anyAvro("s", { schema: record(a), encoding: "container" }).encode({ a: "A" });
   expect(() => decode?.(file)).toThrow();
 });
 
 test.each(["json", "plain-json"] as const)("prints a renamed decimal of the %s encoding", (encoding) => {
   const type = { type: "bytes", logicalType: "decimal", scale: 2 };
-  const data = avro("s", { schema: record({ name: "cost", type }), encoding }).encode({ cost: "12.30" });
+  const data = anyAvro("s", { schema: record({ name: "cost", type }), encoding }).encode({ cost: "12.30" });
   for (const readerType of [type, ["null", type]]) {
     const schema = JSON.stringify(record({ name: "price", aliases: ["cost"], type: readerType }));
     expect(createAvroTextDecoder("s", schema).decode?.(data)).toBe('{"price":"12.30"}');
@@ -62,7 +63,7 @@ test.each([
       { name: "list", type: { type: "array", items: ["string", { type: "fixed", name: "F", size: 1 }, total] } },
     ),
   );
-  const { schema: datum, fromJson } = createAvroJsonEncoder("s", { schema, encoding: "container" });
+  const { schema: datum, fromJson } = createAvroJsonEncoder("s", { schema });
   const text = createAvroTextDecoder("s", schema, { decimals }, origin === "dump");
   for (const cents of [53n, -53n, 12_594n, 0x2d35n, 0x3565n, 4n, 0n]) {
     const value = `${cents / 100n}` === "0" && cents < 0n ? "-0.53" : String(Number(cents) / 100);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createJsonFormatter, createTemplateFormatter, escapeForTerminal } from "../../../src/cli/consume/format.ts";
+import { createTemplateFormatter, escapeForTerminal, formatJson } from "../../../src/cli/consume/format.ts";
 import type { Payload } from "../../../src/cli/consume/payload.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
 import type { Message } from "../../../src/consumer/message.ts";
@@ -42,8 +42,7 @@ test.each(["%", "%q", "%{}", "a%"])("rejects the invalid format %j", (template) 
 });
 
 test("embeds a payload as a JSON value only if the payload was decoded", () => {
-  const line = (payload: Payload, decoded: boolean) =>
-    latin(createJsonFormatter(decoded)({ ...message, payload })).slice(-20);
+  const line = (payload: Payload, decoded: boolean) => latin(formatJson({ ...message, payload }, decoded)).slice(-20);
   expect(line('{"a":1}', true)).toMatch(/"payload":\{"a":1\}\}\n$/);
   expect(line('{"a":1}', false)).toMatch(/:"\{\\"a\\":1\}"\}\n$/);
 });

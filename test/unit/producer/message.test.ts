@@ -208,7 +208,8 @@ describe("readdress", () => {
   });
 
   test("re-encodes the payload with the new broker's codec", () => {
-    const { beforeRegistry: digits, ...eight } = int64("n");
+    const digits = int64("n");
+    const eight = { ...digits, encode: (value: bigint) => Buffer.from(value.toString(16).padStart(16, "0"), "hex") };
     const number = encodeMessage(fields({ payloadLength: 8 }), eight.encode(12_345n), eight as never, address);
     const movedMessage = readdress(number, moved, digits as never);
     expect(new TextDecoder().decode(payloadOf(movedMessage))).toBe("12345");

@@ -2,14 +2,14 @@
 
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { type AvroEncoding, avro } from "../../../src/entries/avro.ts";
+import { avro } from "../../../src/entries/avro.ts";
 import { type Danube, json, registerSchema, type Schema } from "../../../src/entries/main.ts";
 import { createFixture } from "../../support/fixture.ts";
 
 type AnySchema = Schema<never, unknown>;
 
-const record = (type: unknown, encoding: AvroEncoding = "container", doc?: string): AnySchema =>
-  avro("s", { schema: { type: "record", name: "Order", doc, fields: [{ name: "due", type }] }, encoding });
+const record = (type: unknown, doc?: string): AnySchema =>
+  avro("s", { schema: { type: "record", name: "Order", doc, fields: [{ name: "due", type }] } });
 const decimal = (scale: number) => ({ type: "bytes", logicalType: "decimal", precision: 9, scale });
 const time = (unit: string) => ({ type: "long", logicalType: `timestamp-${unit}` });
 const symbols = (...names: string[]) => ({ type: "enum", name: "State", symbols: names });
@@ -32,26 +32,24 @@ const misread = expect.stringMatching(/^SCHEMA_MISMATCH: consumers of version 1 
 
 test.each<[string, AnySchema, AnySchema]>([
   [
-    "a finer time of day in JSON",
-    record({ type: "int", logicalType: "time-millis" }, "json"),
-    record({ type: "long", logicalType: "time-micros" }, "json"),
+    "a finer time of day",
+    record({ type: "int", logicalType: "time-millis" }),
+    record({ type: "long", logicalType: "time-micros" }),
   ],
   ["another time unit", record(time("millis")), record(time("micros"))],
-  ["another nullable time unit", record(["null", time("millis")], "json"), record(["null", time("micros")], "json")],
+  ["another nullable time unit", record(["null", time("millis")]), record(["null", time("micros")])],
   ["text for a decimal", record(decimal(2)), record("string")],
-])("a producer with %s does not start, except in the mode none", async (_, registered, schema) => {
+  ["a new symbol", record(symbols("A")), record(symbols("A", "B"))],
+])("an Avro producer with %s does not start, even in the mode none", async (_, registered, schema) => {
   const danube = await registryWith(registered);
+  await danube.schemas.setCompatibility("s", "none");
   for (const version of [undefined, 1, "latest"] as const) {
-    expect(await start(danube, { ...schema, version })).toEqual(misread);
+    expect(await start(danube, { ...schema, version })).toMatch(/^SCHEMA_MISMATCH: /);
   }
   expect(danube.status().warnings).toEqual([]);
-  await danube.schemas.setCompatibility("s", "none");
-  expect(await start(danube, schema)).toBe("started");
 });
 
 test.each<[string, AnySchema, AnySchema]>([
-  ["a new Avro symbol, which consumers reject", record(symbols("A")), record(symbols("A", "B"))],
-  ["another scale in plain JSON", record(decimal(2), "plain-json"), record(decimal(1), "plain-json")],
   ["a wider JSON type, which consumers may reject", zod({ id: z.string() }), zod({ id: z.string().nullable() })],
 ])("a producer with %s starts", async (_, registered, schema) => {
   expect(await start(await registryWith(registered), schema)).toBe("started");
@@ -60,9 +58,9 @@ test.each<[string, AnySchema, AnySchema]>([
 test("a rolled back producer starts, but not one that only has an older version's fingerprint", async () => {
   // Fingerprints ignore the scale of a decimal that has no precision.
   const amount = (scale: number) => ({ ...decimal(scale), precision: undefined });
-  const danube = await registryWith(record(amount(2), "datum"), record(["null", amount(2)], "datum"));
-  expect(await start(danube, record(amount(2), "datum"))).toBe("started");
-  expect(await start(danube, record(amount(3), "datum"))).toEqual(misread);
+  const danube = await registryWith(record(amount(2)), record(["null", amount(2)]));
+  expect(await start(danube, record(amount(2)))).toBe("started");
+  expect(await start(danube, record(amount(3)))).toEqual(misread);
 });
 
 describe('"evolve"', () => {
@@ -70,7 +68,7 @@ describe('"evolve"', () => {
 
   test.each<[string, AnySchema, AnySchema]>([
     ["JSON", zod({ id: z.string() }), zod({ id: z.string(), country: z.string() })],
-    ["Avro", record(time("millis"), "datum"), record(time("micros"), "datum", "In microseconds")],
+    ["Avro", record(time("millis")), record(time("micros"), "In microseconds")],
   ])("registers a breaking %s change only in the mode none, and then rolls back", async (_, before, after) => {
     const danube = await registryWith(before);
     expect(await start(danube, evolving(after))).toMatch(/^SCHEMA_INCOMPATIBLE: .* mode to "none"/);

@@ -12,6 +12,7 @@ import {
   text,
 } from "../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import { expectDeployments, schemaChanges } from "../../support/schema-changes.ts";
 
 let broker: EmbeddedBroker;
@@ -140,7 +141,7 @@ test.each<[string, object, unknown, object]>([
   for (const encoding of ["container", "json", "plain-json"] as const) {
     const subject = crypto.randomUUID();
     const [writer, reader] = [before, after].map((field) =>
-      avro<object>(subject, {
+      anyAvro<object>(subject, {
         schema: { type: "record", name: "Order", fields: [{ name: "total", ...field }] },
         encoding,
       }),

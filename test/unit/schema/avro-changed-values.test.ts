@@ -1,12 +1,14 @@
 import { describe, expect, test } from "vitest";
 import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
 import { type AvroEncoding, avro } from "../../../src/entries/avro.ts";
+import { internalsOf } from "../../../src/schema/internals.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 
 const encodings: AvroEncoding[] = ["datum", "container", "json", "plain-json"];
 const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });
 
 describe.each(encodings)("map keys with the %s encoding", (encoding) => {
-  const { encode, decode } = avro("s", { schema: { type: "map", values: "int" }, encoding });
+  const { encode, decode } = anyAvro("s", { schema: { type: "map", values: "int" }, encoding });
   const mapOf = (...keys: unknown[]) => new Map(keys.map((key) => [key, 1]));
 
   test.each([
@@ -30,20 +32,12 @@ describe.each(encodings)("map keys with the %s encoding", (encoding) => {
 describe("union branches in plain JSON", () => {
   const id = { name: "id", type: "int" };
   const events = [record("Created", id), record("Deleted", id)];
-  const plain = (schema: object) => avro("s", { schema, encoding: "plain-json" });
-
-  test.each<[object, unknown, string]>([
-    [events, { Deleted: { id: 1 } }, "Deleted would be read as Created"],
-    [{ type: "array", items: events }, [{ id: 1 }, { Deleted: { id: 1 } }], "Deleted would be read as Created"],
-    [["string", "bytes"], Uint8Array.of(1), "bytes would be read as string"],
-  ])("rejects a value of %j that consumers would read as another branch", (schema, value, message) => {
-    expect(() => plain(schema).encode(value)).toThrow(message);
-  });
+  const plain = (schema: object) => anyAvro("s", { schema, encoding: "plain-json" });
 
   test.each<[object, unknown, unknown]>([
     [events, { Created: { id: 1 } }, { Created: { id: 1 } }],
     [["int", "long"], { long: 5 }, 5],
-  ])("accepts a value of %j that keeps its meaning", (schema, value, expected) => {
+  ])("reads a value of %j as the first branch that holds it", (schema, value, expected) => {
     const { encode, decode } = plain(schema);
     expect(decode?.(encode(value))).toEqual(expected);
   });
@@ -51,9 +45,9 @@ describe("union branches in plain JSON", () => {
 
 describe("aliases with the json encoding", () => {
   const list = { type: "array", items: "bytes" };
-  const writer = avro("s", { schema: record("R", { name: "a", type: list }), encoding: "json" });
+  const writer = anyAvro("s", { schema: record("R", { name: "a", type: list }), encoding: "json" });
   const renamed = { name: "b", type: list, aliases: ["a"], default: [] };
-  const readerOf = (...fields: object[]) => avro("s", { schema: record("R", ...fields), encoding: "json" });
+  const readerOf = (...fields: object[]) => anyAvro("s", { schema: record("R", ...fields), encoding: "json" });
   const a = [Buffer.from("x")];
 
   test("reads a renamed field, and reports the rename as compatible", () => {
@@ -65,7 +59,7 @@ describe("aliases with the json encoding", () => {
   const cost = record("Cost", { name: "cents", type: "int", default: 0 });
   const price = { ...cost, name: "Price", aliases: ["Cost"] };
   function readRenamed(before: unknown, after: unknown, value: unknown): unknown {
-    const { encode } = avro("s", { schema: record("R", { name: "a", type: before }), encoding: "json" });
+    const { encode } = anyAvro("s", { schema: record("R", { name: "a", type: before }), encoding: "json" });
     return readerOf({ name: "b", type: after, aliases: ["a"], default: null }).decode?.(encode({ a: value }));
   }
 
@@ -101,8 +95,8 @@ describe.each(encodings)("a consumer with another logical type than the writer's
   const optional = (type: unknown, namespace: string) => ["null", { ...record("In", { name: "a", type }), namespace }];
 
   function read(written: unknown, type: unknown, a: unknown, decimals?: "bytes"): unknown {
-    const { encode, definition = "" } = avro("s", { schema: record("R", { name: "a", type: written }), encoding });
-    const reader = avro("s", { schema: record("R", { name: "a", type }), encoding, decimals });
+    const { encode, definition = "" } = anyAvro("s", { schema: record("R", { name: "a", type: written }), encoding });
+    const reader = anyAvro("s", { schema: record("R", { name: "a", type }), encoding, decimals });
     return (reader.decodeWith?.(definition) ?? reader.decode)?.(encode({ a }));
   }
 
@@ -147,12 +141,17 @@ describe.each(encodings)("a consumer with another logical type than the writer's
 });
 
 test.each(["json", "plain-json"] as const)("%s needs no writer's schema without a decimal or a time", (encoding) => {
-  expect(avro("s", { schema: { type: "string", logicalType: "uuid" }, encoding }).decodeWith).toBeUndefined();
+  const needOf = (type: object) =>
+    internalsOf(avro("s", { schema: record("R", { name: "a", type }), encoding }), "decodeWith")?.needOf?.(
+      Buffer.from('{"a":1}'),
+    );
+  expect(needOf({ type: "string", logicalType: "uuid" })).toBe("none");
+  expect(needOf({ type: "int", logicalType: "date" })).toBe("optional");
 });
 
 test("a wrapper of a JSON encoding decodes the messages of another version, even asynchronously", async () => {
   const day = { name: "day", type: { type: "int", logicalType: "date" } };
-  const base = avro("s", { schema: record("R", day), encoding: "json" });
+  const base = anyAvro("s", { schema: record("R", day), encoding: "json" });
   const wrapper = { ...base, decode: async (bytes: Uint8Array) => [base.decode?.(await bytes)] };
   const decode = wrapper.decodeWith?.(JSON.stringify(record("R", day, { name: "note", type: "string" })));
   expect(await decode?.(base.encode({ day: 1 }))).toEqual([{ day: "1970-01-02" }]);
@@ -162,7 +161,7 @@ test("danube consume does not print the amount of Avro's JSON with another scale
   const amount = (scale: number) =>
     JSON.stringify(record("R", { name: "a", type: { type: "bytes", logicalType: "decimal", precision: 9, scale } }));
   const decode = createAvroTextDecoder("s", amount(3)).decodeWith?.(amount(2));
-  const sent = (encoding: AvroEncoding) => avro("s", { schema: amount(2), encoding }).encode({ a: "12.30" });
+  const sent = (encoding: AvroEncoding) => anyAvro("s", { schema: amount(2), encoding }).encode({ a: "12.30" });
   expect(() => decode?.(sent("json"))).toThrow("written as decimal with scale 2");
   expect(decode?.(sent("plain-json"))).toBe('{"a":"12.300"}');
 });

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
 import { type AvroEncoding, avro } from "../../../src/entries/avro.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 
 // Values that avsc or JavaScript would take for another kind of value.
 
 const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });
 const withField = (field: object, encoding: AvroEncoding = "plain-json") =>
-  avro("s", { schema: record("R", { name: "f", ...field }), encoding });
+  anyAvro("s", { schema: record("R", { name: "f", ...field }), encoding });
 const read = (field: object, text: string, encoding?: AvroEncoding) =>
   withField(field, encoding).decode?.(Buffer.from(text));
 const write = (field: object, value: unknown) => Buffer.from(withField(field).encode(value)).toString();

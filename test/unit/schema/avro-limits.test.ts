@@ -2,6 +2,7 @@ import { buffer } from "node:stream/consumers";
 import avsc from "avsc";
 import { describe, expect, test } from "vitest";
 import { avro } from "../../../src/schema/avro/avro.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 
 test("decodes a deflate-compressed Avro container file", async () => {
   const file = await buffer(new avsc.streams.BlockEncoder("string", { codec: "deflate" }).end("tea ".repeat(99)));
@@ -41,14 +42,14 @@ describe("large, ordinary messages", { timeout: 60_000 }, () => {
     "%s: decodes rows that omit 200 optional fields",
     { tags: "sampled" },
     (encoding) => {
-      const data = avro("s", { schema: rows(x), encoding }).encode(Array(8_000).fill({ x: 1 }));
+      const data = anyAvro("s", { schema: rows(x), encoding }).encode(Array(8_000).fill({ x: 1 }));
       const decoded = avro<unknown[]>("s", { schema: rows(x, ...optional), encoding }).decode?.(data);
       expect(decoded?.[7_999]).toMatchObject({ x: 1, f199: null });
     },
   );
 
   test("decodes a container with a schema over 1 MiB only if the reader's schema is large too", () => {
-    const large = avro("s", { schema: rows({ ...x, doc: "text ".repeat(300_000) }), encoding: "container" });
+    const large = anyAvro("s", { schema: rows({ ...x, doc: "text ".repeat(300_000) }), encoding: "container" });
     const data = large.encode([{ x: 1 }]);
     expect(large.decode?.(data)).toEqual([{ x: 1 }]);
     expect(() => avro("s", { schema: rows(x), encoding: "container" }).decode?.(data)).toThrow(

@@ -4,6 +4,7 @@ import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
 import { createAvroJsonEncoder } from "../../../src/cli/produce/avro-lines.ts";
 import { avro } from "../../../src/entries/avro.ts";
 import type { JsonOrigin } from "../../../src/schema/avro/values.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import { check } from "../../support/property.ts";
 
 const record = (fields: object, name = "R") => ({
@@ -91,12 +92,13 @@ describe("decimals as strings", () => {
     "%s: decodes, prints and republishes every amount as it was sent",
     { tags: "sampled" },
     (encoding) => {
-      const { schema, fromJson } = createAvroJsonEncoder("s", { schema: nestedDecimals, encoding });
+      const { schema, fromJson } = createAvroJsonEncoder("s", { schema: nestedDecimals });
+      const { encode } = anyAvro("s", { schema: nestedDecimals, encoding });
       const printer = createAvroTextDecoder("s", nestedDecimals);
       return check(
         fc.property(amounts, fc.constantFrom("any", "dump"), (amount, origin) => {
           const value = filled(amount, filled(amount));
-          const printed = printer.decode?.(schema.encode(value)) as string;
+          const printed = printer.decode?.(encode(value)) as string;
           expect(JSON.parse(printed)).toEqual(value);
           expect(schema.decode?.(schema.encode(fromJson(printed, origin)))).toEqual(value);
         }),
@@ -115,7 +117,7 @@ describe("decimals as strings", () => {
         const schema = JSON.stringify(record({ total: decimal(scale) }));
         const { decode } = createAvroTextDecoder("s", schema, { decimals: "string" });
         for (const total of totals) {
-          expect(decode?.(avro("s", { schema, encoding }).encode({ total }))).toBe(`{"total":"${total}"}`);
+          expect(decode?.(anyAvro("s", { schema, encoding }).encode({ total }))).toBe(`{"total":"${total}"}`);
         }
       }
     },
@@ -124,10 +126,10 @@ describe("decimals as strings", () => {
   test.each(["datum", "container"] as const)("%s: uses the writer's scale and the reader's defaults", (encoding) => {
     const { fields, ...rest } = record({ total: ["null", decimal(2)], raw: "bytes" });
     const schema = { ...rest, fields: [...fields, { name: "fee", type: decimal(2), default: "AB" }] };
-    const reader = avro("s", { schema, encoding, decimals: "string" });
+    const reader = anyAvro("s", { schema, encoding, decimals: "string" });
     const raw = Buffer.from("AB");
     function read(type: unknown, total: unknown): unknown {
-      const { encode, definition = "" } = avro("s", { schema: record({ total: type, raw: "bytes" }), encoding });
+      const { encode, definition = "" } = anyAvro("s", { schema: record({ total: type, raw: "bytes" }), encoding });
       return (reader.decodeWith?.(definition) ?? reader.decode)?.(encode({ total, raw }));
     }
     expect(read(decimal(3), "-0.125")).toEqual({ total: "-0.125", raw, fee: "167.06" });
@@ -141,7 +143,8 @@ describe("decimals as strings", () => {
 describe("a string for a decimal in JSON input", () => {
   function send(total: unknown, origin: JsonOrigin, type: unknown = decimal(2)): string {
     const options = { schema: JSON.stringify(record({ total: type })), encoding: "plain-json" } as const;
-    const { schema, fromJson } = createAvroJsonEncoder("s", options);
+    const { fromJson } = createAvroJsonEncoder("s", options);
+    const schema = anyAvro("s", options);
     return JSON.parse(Buffer.from(schema.encode(fromJson(JSON.stringify({ total }), origin))).toString()).total;
   }
 

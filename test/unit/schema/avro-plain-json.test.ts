@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { avro } from "../../../src/entries/avro.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 
 const schema = {
   type: "record",
@@ -12,8 +13,8 @@ const schema = {
     { name: "labels", type: ["null", "string", { type: "map", values: "string" }] },
   ],
 };
-const plainJson = avro("s", { schema, encoding: "plain-json" });
-const wrapped = avro("s", { schema, encoding: "json" });
+const plainJson = anyAvro("s", { schema, encoding: "plain-json" });
+const wrapped = anyAvro("s", { schema, encoding: "json" });
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
 test("encodes union values without a wrapper object", () => {

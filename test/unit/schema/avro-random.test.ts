@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type AvroEncoding, avro } from "../../../src/schema/avro/avro.ts";
 import { describeWrongUnit } from "../../../src/schema/avro/time-units.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import { check, choices } from "../../support/property.ts";
 import type { Random } from "../../support/random.ts";
 
@@ -201,16 +202,18 @@ function isSame(read: unknown, expected: unknown): boolean {
 test("random values of random schemas round-trip in every encoding", { tags: "slow" }, async () => {
   const property = fc.property(choices, (replay) => {
     const random = replay();
-    const { schema, generate } = samples(random)(3);
+    const { schema: type, generate } = samples(random)(3);
+    // In a record, because a bare value in JSON can also be a datum.
+    const schema = { type: "record", name: "Root", fields: [{ name: "value", type }] };
     for (const encoding of ["datum", "container", "json"] satisfies AvroEncoding[]) {
       const definition = JSON.stringify(schema);
-      const { encode, decode, decodeWith } = avro<unknown>("s", { schema: definition, encoding });
+      const { encode, decode, decodeWith } = anyAvro<unknown>("s", { schema: definition, encoding });
       for (let i = 0; i < 5; i++) {
         const { sent, read } = generate();
-        const encoded = encode(sent);
+        const encoded = encode({ value: sent });
         // Also decode with the definition as a separate writer schema.
         for (const found of [decode?.(encoded), ...(decodeWith ? [decodeWith(definition)(encoded)] : [])]) {
-          if (!isSame(found, read)) {
+          if (!isSame(Object(found).value, read)) {
             expect({ encoding, schema, found }).toEqual({ encoding, schema, sent });
           }
         }

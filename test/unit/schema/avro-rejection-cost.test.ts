@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { binaryInputs, deflatedContainer } from "../../stress/fuzz/costly/binary.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 
 const array = (items: unknown): object => ({ type: "array", items });
 const record = (fields: object): object => ({
@@ -39,7 +40,7 @@ test.each([
 });
 
 test("rejects a hole in an array with its index", () => {
-  const { encode } = avro("s", { schema: array("int"), encoding: "json" });
+  const { encode } = anyAvro("s", { schema: array("int"), encoding: "json" });
   expect(() => encode(Object.assign([], { 0: 1, 2: 3 }))).toThrow('1 must be "int", received undefined');
 });
 

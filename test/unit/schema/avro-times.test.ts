@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { createAvroTextDecoder } from "../../../src/cli/consume/avro-text.ts";
 import { createAvroJsonEncoder } from "../../../src/cli/produce/avro-lines.ts";
 import { avro } from "../../../src/entries/avro.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import { check } from "../../support/property.ts";
 
 const encodings = ["datum", "container", "json", "plain-json"] as const;
@@ -35,8 +36,8 @@ describe.each(encodings)("times with the %s encoding", (encoding) => {
     ["time-micros", 2n ** 60n, 2n ** 60n],
   ])("decodes the %s %s to %s, which encodes to the same number", (logicalType, count, expected) => {
     const schema = visit(time(logicalType));
-    const strings = avro("s", { schema, encoding });
-    const numbers = avro("s", { schema, encoding, times: "number" });
+    const strings = anyAvro("s", { schema, encoding });
+    const numbers = anyAvro("s", { schema, encoding, times: "number" });
     expect(strings.decode?.(strings.encode({ at: count }))).toEqual({ at: expected });
     expect(numbers.decode?.(numbers.encode({ at: expected }))).toEqual({ at: count });
   });
@@ -59,23 +60,24 @@ describe.each(encodings)("times with the %s encoding", (encoding) => {
   ])("decodes, prints and republishes a value of %j as %j", (type, at) => {
     const definition = JSON.stringify(visit(type, { name: "id", type: "long" }, { name: "count", type: "int" }));
     const value = { at, id: 1, count: 2 };
-    const { schema, fromJson } = createAvroJsonEncoder("s", { schema: definition, encoding });
+    const { fromJson } = createAvroJsonEncoder("s", { schema: definition });
+    const schema = anyAvro("s", { schema: definition, encoding });
     expect(schema.decode?.(schema.encode(value))).toEqual(value);
     const printed = createAvroTextDecoder("s", definition).decode?.(schema.encode(value)) as string;
     expect(schema.decode?.(schema.encode(fromJson(printed, "dump", true)))).toEqual(value);
   });
 
   test("decodes the default of a field that the writer lacks", () => {
-    const { encode, definition = "" } = avro("s", { schema: visit("long"), encoding });
+    const { encode, definition = "" } = anyAvro("s", { schema: visit("long"), encoding });
     const due = { name: "due", type: [date, "string"], default: 20_635 };
-    const reader = avro("s", { schema: visit(micros, due), encoding });
+    const reader = anyAvro("s", { schema: visit(micros, due), encoding });
     const decode = reader.decodeWith?.(definition) ?? reader.decode;
     expect(decode?.(encode({ at: ms * 1_000 }))).toEqual({ at: instant, due: { int: day } });
   });
 
   test("decodes a stored number that send would reject", () => {
-    const stored = avro("s", { schema: visit("long"), encoding }).encode({ at: ms });
-    const { encode, decode } = avro("s", { schema: visit(micros), encoding });
+    const stored = anyAvro("s", { schema: visit("long"), encoding }).encode({ at: ms });
+    const { encode, decode } = anyAvro("s", { schema: visit(micros), encoding });
     expect(decode?.(stored)).toEqual({ at: "1970-01-21T15:15:00.000000Z" });
     expect(decode?.(encode(decode(stored)))).toEqual(decode?.(stored));
   });
@@ -91,11 +93,6 @@ test("a decoded time is the one that Date computes, in all of its range", () => 
     }),
     100,
   );
-});
-
-test("plain JSON rejects a time that consumers would read as another branch", () => {
-  const { encode } = avro("s", { schema: ["long", date], encoding: "plain-json" });
-  expect(() => encode(day)).toThrow("int would be read as long");
 });
 
 test("rejects an unknown form of times", () => {

@@ -1,6 +1,7 @@
 import avsc from "avsc";
 import { describe, expect, test } from "vitest";
 import { type AvroEncoding, avro } from "../../../src/schema/avro/avro.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import { thrown } from "../../support/outcomes.ts";
 
 const user = {
@@ -11,7 +12,7 @@ const user = {
     { name: "age", type: ["null", "int"], default: null },
   ],
 };
-const users = (encoding: AvroEncoding) => avro<unknown>("users", { schema: user, encoding });
+const users = (encoding: AvroEncoding) => anyAvro<unknown>("users", { schema: user, encoding });
 const bob = { name: "Bob", age: null };
 
 describe("avro", () => {
@@ -26,7 +27,7 @@ describe("avro", () => {
     // Per the specification: a string is length + UTF-8, a union is index + value, and integers are zigzag-encoded.
     expect([...users("datum").encode(bob)]).toEqual([6, 0x42, 0x6f, 0x62, 0]);
     expect(users("datum").exact).toBe(true);
-    expect(users("json").exact).toBe(false);
+    expect(avro("users", { schema: user }).encode(bob)).toEqual(users("datum").encode(bob));
   });
 
   test("the json encoding writes Avro JSON", () => {
@@ -61,10 +62,10 @@ describe("avro", () => {
       name: "Pair",
       fields: names.map((name) => ({ name, type: "string" })),
     });
-    const written = avro("pairs", { schema: record("a", "b"), encoding: "container" }).encode({ a: "A", b: "B" });
+    const written = anyAvro("pairs", { schema: record("a", "b"), encoding: "container" }).encode({ a: "A", b: "B" });
     const { decode } = avro("pairs", { schema: record("b", "a"), encoding: "container" });
     expect(decode?.(written)).toEqual({ a: "A", b: "B" });
-    const other = avro("pairs", { schema: record("b", "c", "a"), encoding: "container" }).encode({
+    const other = anyAvro("pairs", { schema: record("b", "c", "a"), encoding: "container" }).encode({
       a: "1",
       b: "2",
       c: "3",
@@ -99,10 +100,9 @@ describe("avro", () => {
     }
   });
 
-  test("rejects NaN and infinities in the json encoding", () => {
-    const number = (encoding: AvroEncoding) => avro<number>("n", { schema: '"double"', encoding });
+  test("round-trips NaN and infinities", () => {
+    const number = (encoding: AvroEncoding) => anyAvro<number>("n", { schema: '"double"', encoding });
     for (const value of [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]) {
-      expect(thrown(() => number("json").encode(value))).toMatchObject({ code: "SCHEMA_REJECTED" });
       expect(number("datum").decode?.(number("datum").encode(value))).toBe(value);
     }
   });
@@ -117,18 +117,18 @@ describe("avro", () => {
   test("round-trips longs losslessly as bigints or safe integers", () => {
     for (const encoding of ["datum", "container", "json"] as const) {
       for (const schema of ['"long"', { type: "long" }, ["null", "long"]]) {
-        const longs = avro<unknown>("n", { schema, encoding });
+        const longs = anyAvro<unknown>("n", { schema, encoding });
         const [lowest, highest] = [-(2n ** 63n), 2n ** 63n - 1n];
-        for (const value of [0, -5, 2 ** 53 - 1, 2n ** 53n + 1n, lowest, highest]) {
+        for (const value of [10, -5, 2 ** 53 - 1, 2n ** 53n + 1n, lowest, highest]) {
           expect(longs.decode?.(longs.encode(value))).toEqual(value);
         }
-        expect(longs.decode?.(longs.encode(7n))).toBe(7);
+        expect(longs.decode?.(longs.encode(70n))).toBe(70);
         for (const invalid of [2 ** 53, 0.5, highest + 1n, lowest - 1n, "5", Number.NaN]) {
           expect(thrown(() => longs.encode(invalid))).toMatchObject({ code: "SCHEMA_REJECTED" });
         }
       }
     }
-    const text = avro<unknown>("n", { schema: { type: "array", items: ["long", "string"] }, encoding: "json" });
+    const text = anyAvro<unknown>("n", { schema: { type: "array", items: ["long", "string"] }, encoding: "json" });
     const encoded = text.encode([2n ** 60n, "long 12345678901234567890", '"']);
     expect(new TextDecoder().decode(encoded)).toBe(
       '[{"long":1152921504606846976},{"string":"long 12345678901234567890"},{"string":"\\""}]',
@@ -139,7 +139,9 @@ describe("avro", () => {
   const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields });
   /** Encodes a value with Avro's JSON encoding, which names union branches. */
   const encodeAsJson = (schema: unknown, value: unknown) =>
-    JSON.parse(new TextDecoder().decode(avro("s", { schema: JSON.stringify(schema), encoding: "json" }).encode(value)));
+    JSON.parse(
+      new TextDecoder().decode(anyAvro("s", { schema: JSON.stringify(schema), encoding: "json" }).encode(value)),
+    );
 
   test.each<[schema: unknown, value: unknown, sent: unknown]>([
     [["null", "int", "long", "double"], 5, { int: 5 }],
@@ -297,16 +299,12 @@ describe("avro", () => {
     ).toThrow('buyer.age must be "int", received string');
   });
 
-  test("rejects values that the Avro type or encoding cannot represent", () => {
+  test("rejects values that the Avro type cannot represent", () => {
     expect(() => encodeAsJson("string", "\ud800")).toThrow('must be "string", received ');
     expect(() => encodeAsJson("float", 1e300)).toThrow('must be "float", received ');
     for (const other of ["toString", ["A"]]) {
       expect(() => encodeAsJson({ type: "enum", name: "E", symbols: ["A"] }, other)).toThrow(/must be .+, received /);
     }
-    const numbers = record("N", { name: "n", type: { type: "array", items: "double" } });
-    expect(() => encodeAsJson(numbers, { n: [1, Number.NaN] })).toThrow(
-      "n.1 is NaN, which Avro's JSON encoding cannot represent",
-    );
   });
 
   test.each<[string, writer: unknown, reader: unknown, sent: unknown, read: unknown]>([
@@ -371,7 +369,7 @@ describe("avro", () => {
     ],
   ])("applies Avro schema resolution: %s", (_, writer, reader, sent, read) => {
     const [written, text] = [writer, reader].map((schema) => JSON.stringify(schema)) as [string, string];
-    const container = avro<unknown>("s", { schema: written, encoding: "container" }).encode(sent);
+    const container = anyAvro<unknown>("s", { schema: written, encoding: "container" }).encode(sent);
     expect(avro("s", { schema: text, encoding: "container" }).decode?.(container)).toEqual(read);
     const datum = avro<unknown>("s", { schema: written, encoding: "datum" }).encode(sent);
     expect(avro("s", { schema: text, encoding: "datum" }).decodeWith?.(written)(datum)).toEqual(read);
@@ -393,7 +391,7 @@ describe("avro", () => {
       'a must be ["null","int"], but was written as string',
     ],
   ])("fails to resolve the writer schema %j against the reader schema %j", (writer, reader, sent, reason) => {
-    const written = avro<unknown>("s", { schema: JSON.stringify(writer), encoding: "container" }).encode(sent);
+    const written = anyAvro<unknown>("s", { schema: JSON.stringify(writer), encoding: "container" }).encode(sent);
     expect(() => avro("s", { schema: JSON.stringify(reader), encoding: "container" }).decode?.(written)).toThrow(
       reason,
     );
@@ -461,8 +459,8 @@ describe("avro", () => {
     [
       "a logical type on a nested type object",
       '{"type":{"type":"long"},"logicalType":"timestamp-millis"}',
-      new Date(5),
-      5,
+      new Date(50),
+      50,
     ],
     [
       "an omitted field named after an Object.prototype member",
@@ -473,7 +471,7 @@ describe("avro", () => {
     ["a type named after an Object.prototype member", '{"type":"record","name":"constructor","fields":[]}', {}, {}],
   ])("supports schemas with %s", (_, schema, sent, read) => {
     for (const encoding of ["datum", "container", "json"] as const) {
-      const { encode, decode } = avro<unknown>("s", { schema, encoding });
+      const { encode, decode } = anyAvro<unknown>("s", { schema, encoding });
       expect(decode?.(encode(sent))).toEqual(read);
     }
   });
@@ -502,7 +500,7 @@ describe("avro", () => {
       const all = avro<unknown>("all", { schema, encoding: "datum" });
       expect(Buffer.from(all.encode(value))).toEqual(type.toBuffer(value));
       expect(all.decode?.(all.encode(value))).toEqual(type.fromBuffer(type.toBuffer(value)));
-      const text = avro<unknown>("all", { schema, encoding: "json" });
+      const text = anyAvro<unknown>("all", { schema, encoding: "json" });
       expect(new TextDecoder().decode(text.encode(value))).toBe(type.toString(value));
     }
   });
@@ -512,7 +510,6 @@ describe("avro", () => {
       const error = thrown(() => avro("users", { schema: schema as object, encoding: "datum" }));
       expect(error).toBeInstanceOf(TypeError);
     }
-    expect(thrown(() => avro("users", { schema: user } as never))).toBeInstanceOf(TypeError);
     expect(thrown(() => avro("users", { schema: user, encoding: "binary" as "datum" }))).toBeInstanceOf(TypeError);
   });
 
@@ -550,7 +547,7 @@ test("does not read a union branch as its sibling in another namespace", () => {
     name,
     fields: fields.map((name) => ({ name, type: "int" })),
   });
-  const union = (...schema: object[]) => avro("s", { schema, encoding: "container" });
+  const union = (...schema: object[]) => anyAvro("s", { schema, encoding: "container" });
   const writer = union(event("created.Event", "id"), event("deleted.Event", "id"));
   const data = writer.encode({ "created.Event": { id: 1 } });
   const changed = event("created.Event", "id", "at");

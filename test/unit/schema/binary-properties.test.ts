@@ -6,6 +6,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import { check } from "../../support/property.ts";
 import { type Random, seeded } from "../../support/random.ts";
 
@@ -145,7 +146,7 @@ describe.each(sizes)("random tables: %s", (_, size, runs) => {
       const writer = avsc.Type.forSchema(JSON.parse(definition));
       const data = writer.toBuffer(value);
       expectBytes(avro("s", { schema: definition, encoding: "datum" }).encode(value), data);
-      const file = avro("s", { schema: definition, encoding: "container" }).encode(value);
+      const file = anyAvro("s", { schema: definition, encoding: "container" }).encode(value);
       for (const schema of [definition, definitionOf(columns.slice(0, 1))]) {
         const reader = avsc.Type.forSchema(JSON.parse(schema));
         const expected = reader.toBuffer(reader.fromBuffer(data, reader.createResolver(writer)));

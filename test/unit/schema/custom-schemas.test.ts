@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { avro } from "../../../src/entries/avro.ts";
 import { int64, json, lazyProducer, type Schema, text } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import { createFixture, failure, warningsOf } from "../../support/fixture.ts";
 import { thrown } from "../../support/outcomes.ts";
 
@@ -29,7 +29,7 @@ async function deliver<T>(writer: Schema<T, unknown>, reader: object, value: T, 
 
 const wrap = <T>(base: Schema<T, unknown>) => ({ ...base, decode: (bytes: Uint8Array) => [base.decode?.(bytes)] });
 const record = (encoding: "datum" | "plain-json", ...fields: object[]) =>
-  avro(subject, { encoding, schema: { type: "record", name: "Order", fields } });
+  anyAvro(subject, { encoding, schema: { type: "record", name: "Order", fields } });
 const id = { name: "id", type: "int" };
 const note = { name: "note", type: "string", default: "none" };
 

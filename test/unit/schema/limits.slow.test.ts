@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { avro } from "../../../src/entries/avro.ts";
 import { json, type Schema } from "../../../src/entries/main.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 import { createFixture, failure, warningsOf } from "../../support/fixture.ts";
 
 // Without its limit, each of these inputs takes minutes or exhausts memory, so a regression times out.
@@ -88,7 +89,7 @@ describe("Avro", () => {
 
   test("compiles each writer schema only once when messages alternate between versions", () => {
     const files = [1, 2, 3].map((n) => container(record("Event", { [`f${n}`]: "int" }), long(n)));
-    const schema = avro("s", { schema: empty, encoding: "container" });
+    const schema = anyAvro("s", { schema: empty, encoding: "container" });
     const decodeAll = () => files.map((file) => schema.decode?.(file));
     decodeAll();
     using compile = vi.spyOn(avsc.Type, "forSchema");
@@ -101,7 +102,7 @@ describe("Avro", () => {
   test.each(["datum", "container", "json", "plain-json"] as const)(
     "the %s encoding limits nesting to 500 records",
     (encoding) => {
-      const schema = avro("s", { schema: list, encoding });
+      const schema = anyAvro("s", { schema: list, encoding });
       expect(JSON.stringify(schema.decode?.(schema.encode(listOf(500))))).toBe(JSON.stringify(listOf(500)));
       expect(() => schema.encode(listOf(501))).toThrow("limit of 500 levels");
     },
@@ -121,7 +122,7 @@ describe("Avro", () => {
     const schema = node("And", ["null", "And", node("Or", ["null", "And", "Or"])]);
     const value = { op: "And", of: nested(100, (of) => ({ of, op: "Or" }), null) };
     expect(
-      new TextDecoder().decode(avro("s", { schema, encoding: "plain-json" }).encode(value)).match(/Or/g),
+      new TextDecoder().decode(anyAvro("s", { schema, encoding: "plain-json" }).encode(value)).match(/Or/g),
     ).toHaveLength(100);
   });
 });

@@ -2,6 +2,7 @@ import { EmptySchema } from "@bufbuild/protobuf/wkt";
 import { describe, expect, test } from "vitest";
 import { avro } from "../../../src/schema/avro/avro.ts";
 import { protobuf } from "../../../src/schema/protobuf/protobuf.ts";
+import { anyAvro } from "../../support/avro-writers.ts";
 
 describe("maxDecodedValues", { timeout: 60_000 }, () => {
   test("raises the Protobuf limit, and never lowers it", { tags: "slow" }, () => {
@@ -19,12 +20,12 @@ describe("maxDecodedValues", { timeout: 60_000 }, () => {
     { tags: "sampled" },
     (encoding) => {
       const rows = (fields: object[]) => ({ type: "array", items: { type: "record", name: "Row", fields } });
-      const writer = avro("s", { schema: rows([]), encoding });
+      const writer = anyAvro("s", { schema: rows([]), encoding });
       const schema = rows(
         Array.from({ length: 400 }, (_, i) => ({ name: `f${i}`, type: { type: "array", items: "int" }, default: [] })),
       );
       const read = (length: number, maxDecodedValues?: number) => {
-        const { decode, decodeWith } = avro<unknown[]>("s", { schema, encoding, maxDecodedValues });
+        const { decode, decodeWith } = anyAvro<unknown[]>("s", { schema, encoding, maxDecodedValues });
         const decoded = (decodeWith?.(writer.definition as string) ?? decode)?.(writer.encode(Array(length).fill({})));
         return (decoded as unknown[]).length;
       };

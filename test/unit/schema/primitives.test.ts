@@ -49,10 +49,10 @@ describe("registration", () => {
   });
 
   test("rejects subjects that brokers cannot store", () => {
-    for (const subject of ["", "/default/orders", "a/", "/", "\ud800", 5, null]) {
+    for (const subject of ["", "/default/orders", "team/orders", "new orders", "_", "\ud800", 5, null]) {
       expect(typeError(() => text(subject as string))).toContain('"subject"');
     }
-    for (const subject of ["orders", "orders-value", "com.example.Order", "team/orders", "new orders", "日本", "_"]) {
+    for (const subject of ["orders", "orders-value", "com.example.Order", "日本"]) {
       expect(text(subject).subject).toBe(subject);
     }
   });
@@ -104,30 +104,35 @@ describe("int64", () => {
     [2n ** 63n - 1n, [127, 255, 255, 255, 255, 255, 255, 255]],
     [-(2n ** 63n), [128, 0, 0, 0, 0, 0, 0, 0]],
     [Number.MAX_SAFE_INTEGER, [0, 31, 255, 255, 255, 255, 255, 255]],
-  ])("encodes %s as 8 big-endian bytes", (value, expected) => {
+  ])("encodes %s as decimal text, and also reads its 8 big-endian bytes", (value, binary) => {
     const encoded = int64("s").encode(value);
-    expect([...encoded]).toEqual(expected);
+    expect(new TextDecoder().decode(encoded)).toBe(String(value));
     expect(int64("s").decode?.(encoded)).toBe(BigInt(value));
+    expect(int64("s").decode?.(Uint8Array.from(binary))).toBe(BigInt(value));
   });
 
   test("rejects values that are not 64-bit integers", () => {
     for (const invalid of [2n ** 63n, -(2n ** 63n) - 1n, 0.5, Number.NaN, 2 ** 53, "1", null, undefined, {}]) {
       expect(typeError(() => int64("s").encode(invalid as never))).toContain('"payload"');
     }
-    expect(() => int64("s").decode?.(new Uint8Array(4))).toThrow(/8 bytes/);
+    expect(() => int64("s").decode?.(new Uint8Array(4))).toThrow("expected an integer");
   });
 });
 
 describe("double", () => {
-  test("round-trips numbers as big-endian IEEE 754 doubles", () => {
-    expect([...double("s").encode(1)]).toEqual([0x3f, 0xf0, 0, 0, 0, 0, 0, 0]);
+  test("round-trips finite numbers as decimal text", () => {
+    const texts = [1, -0, 21.5, 1e21, 1.5e-7].map((value) => new TextDecoder().decode(double("s").encode(value)));
+    expect(texts).toEqual(["1", "-0", "21.5", "1e+21", "1.5e-7"]);
+    for (const value of [0, -0, 0.1, 21.53125, Number.MAX_VALUE, Number.MIN_VALUE]) {
+      expect(double("s").decode?.(double("s").encode(value))).toBe(value);
+    }
     for (const value of [0, -0, 0.1, Number.MAX_VALUE, Number.NEGATIVE_INFINITY, Number.NaN]) {
       // Received payloads are views into a larger buffer.
       const padded = new Uint8Array(20);
-      padded.set(double("s").encode(value), 5);
+      new DataView(padded.buffer).setFloat64(5, value);
       expect(double("s").decode?.(padded.subarray(5, 13))).toBe(value);
     }
-    for (const invalid of ["1", 1n, null, undefined]) {
+    for (const invalid of ["1", 1n, null, undefined, Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]) {
       expect(typeError(() => double("s").encode(invalid as never))).toContain('"payload"');
     }
   });

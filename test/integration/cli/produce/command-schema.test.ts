@@ -104,7 +104,7 @@ describe("--schema", () => {
     expect(code).toBe(1);
     expect(stderr.match(/^danube: line \d+: SCHEMA_REJECTED: .*\(not-sent\)$/gm)).toHaveLength(3);
     expect(stderr).toMatch(/^danube: line 2: SCHEMA_REJECTED: .*expected an integer/m);
-    expect(broker.messages(topic).map(({ payload }) => [...payload].at(-1))).toEqual([1, 0xfd]);
+    expect(broker.messages(topic).map(({ text }) => text)).toEqual(["1", "-3"]);
   });
 
   test("validates JSON lines against the schema in --schema-file", async () => {
@@ -184,7 +184,7 @@ describe("--schema", () => {
         return next(name, context);
       } });`;
     const hookEnv = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hook)}` };
-    const avro = ["--schema", "avro:s", "--schema-file", await file({ type: "string" }), "--avro-encoding", "json"];
+    const avro = ["--schema", "avro:s", "--schema-file", await file({ type: "string" })];
     expect(await produce(newTopic(), avro, ['"x"'], hookEnv)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining("npm install avsc"),

@@ -190,9 +190,9 @@ export const binaryInputs: Readonly<Record<string, () => () => unknown>> = {
   "Avro, a writer type with a long name": avroDecoding(point, "container", () =>
     deflatedContainer(record("R".repeat(1e5), {}), new Uint8Array()),
   ),
-  "Avro json, encoding numbers whose last one is NaN": () => {
-    const { encode } = avro("s", { schema: array("double"), encoding: "json" });
-    const value = [...list(5e5, (i) => i), Number.NaN];
+  "Avro, encoding numbers whose last one is a string": () => {
+    const { encode } = avro("s", { schema: array("double") });
+    const value = [...list(5e5, (i) => i), "one"];
     return () => encode(value);
   },
   "Protobuf, two million empty submessages": protobufDecoding(() => repeat(2e6, 0x0a, 0)),

@@ -1,9 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { createAvroJsonEncoder } from "../../../../src/cli/produce/avro-lines.ts";
+import { anyAvro } from "../../../support/avro-writers.ts";
 
 /** Returns the payload sent for a line, in Avro's JSON encoding. */
 function sent(definition: unknown, json: unknown): unknown {
-  const { schema, fromJson } = createAvroJsonEncoder("s", { schema: JSON.stringify(definition), encoding: "json" });
+  const options = { schema: JSON.stringify(definition) };
+  const { fromJson } = createAvroJsonEncoder("s", options);
+  const schema = anyAvro("s", { ...options, encoding: "json" });
   return JSON.parse(new TextDecoder().decode(schema.encode(fromJson(JSON.stringify(json), "any"))));
 }
 

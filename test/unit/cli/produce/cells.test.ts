@@ -166,9 +166,8 @@ test.each<[string, string, unknown]>([
 
 describe("an Avro decimal in JSON", () => {
   const schema = JSON.stringify({ type: "bytes", logicalType: "decimal", precision: 20, scale: 2 });
-  const { schema: codec, fromJson } = createAvroJsonEncoder("s", { schema, encoding: "plain-json" });
-  const sent = (text: string, origin: "any" | "dump" = "any") =>
-    JSON.parse(Buffer.from(codec.encode(fromJson(text, origin))).toString());
+  const { schema: codec, fromJson } = createAvroJsonEncoder("s", { schema });
+  const sent = (text: string, origin: "any" | "dump" = "any") => codec.decode?.(codec.encode(fromJson(text, origin)));
 
   test.each([
     ["123456789012345678.91", "123456789012345678.91"],

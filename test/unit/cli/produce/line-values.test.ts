@@ -30,13 +30,13 @@ describe("parseIntegerLine", () => {
     ["007", 7n],
     ["\ufeff7", 7n],
     ["9223372036854775807", 2n ** 63n - 1n],
-    ["99999999999999999999", 99_999_999_999_999_999_999n],
+    ["42.0", 42n],
   ])("parses %j", (text, value) => {
     expect(parseIntegerLine(bytes(text))).toBe(value);
   });
 
-  test.each(["", " ", "x", "1.0", "1e3", "0x10", "1 2", "--1", "7n", "1_000", "١"])("rejects %j", (text) => {
-    expect(() => parseIntegerLine(bytes(text))).toThrow(/^expected an integer, such as -12$/);
+  test.each(["", " ", "x", "1.5", "1e-3", "0x10", "1 2", "--1", "7n", "1_000", "١"])("rejects %j", (text) => {
+    expect(() => parseIntegerLine(bytes(text))).toThrow(/^expected an integer as decimal text, such as -12$/);
   });
 });
 
@@ -52,20 +52,14 @@ describe("parseNumberLine", () => {
     ["2.5E-3", 0.0025],
     [" 1 ", 1],
     ["1e-999", 0],
-    ["nan", Number.NaN],
-    ["NaN", Number.NaN],
-    ["inf", Number.POSITIVE_INFINITY],
-    ["+Inf", Number.POSITIVE_INFINITY],
-    ["Infinity", Number.POSITIVE_INFINITY],
-    ["-infinity", Number.NEGATIVE_INFINITY],
   ])("parses %j", (text, value) => {
     expect(parseNumberLine(bytes(text))).toBe(value);
   });
 
-  test.each(["", " ", ".", "x", "0x10", "1,5", "1 2", "e5", "1e", "infinit", "info", "nano", "--1", "1n", "toString"])(
+  test.each(["", " ", ".", "x", "0x10", "1,5", "1 2", "e5", "1e", "NaN", "inf", "-Infinity", "--1", "1n", "toString"])(
     "rejects %j",
     (text) => {
-      expect(() => parseNumberLine(bytes(text))).toThrow(/^expected a number, such as -12.5$/);
+      expect(() => parseNumberLine(bytes(text))).toThrow(/^expected a number as decimal text, such as -12.5$/);
     },
   );
 
@@ -108,7 +102,7 @@ test.each([
 describe("toLineSchema", () => {
   test("encodes the parsed line using the wrapped schema", () => {
     const schema = toLineSchema(int64("n", { version: 3, register: "evolve" }), parseIntegerLine);
-    expect(schema.encode(bytes("258"))).toEqual(Uint8Array.of(0, 0, 0, 0, 0, 0, 1, 2));
+    expect(schema.encode(bytes("258"))).toEqual(bytes("258"));
     expect(schema).toMatchObject({ subject: "n", type: "number", version: 3, register: "evolve" });
     expect(schema.decode).toBeUndefined();
   });

@@ -1,4 +1,5 @@
-import { type AvroEncoding, avro } from "../../../../src/entries/avro.ts";
+import type { AvroEncoding } from "../../../../src/entries/avro.ts";
+import { anyAvro } from "../../../support/avro-writers.ts";
 import type { Random } from "../../../support/random.ts";
 import {
   applyEdits,
@@ -252,7 +253,7 @@ export function generateAvroChange(encoding: AvroEncoding, random: Random): Chan
   return {
     description: `${applied.join(", ")}:\n${oldText}\n${newText}`,
     exceptions,
-    create: () => [avro("s", { schema: oldText, encoding }), avro("s", { schema: newText, encoding })],
+    create: () => [anyAvro("s", { schema: oldText, encoding }), anyAvro("s", { schema: newText, encoding })],
     sample: () => sample(before),
     isSameMeaning: (...readings) => haveSameFields(readings, [namesOf(before), namesOf(after)], simplify),
   };
