@@ -256,8 +256,8 @@ const cases: Case[] = [
         const binding = { ...grant, namespace: undefined, resource: undefined, ...scope };
         await bindings.put(binding);
         await eventually(list, [binding], "the bindings");
-        // A follower may briefly lose the binding again, while it reloads an earlier state.
-        await eventually(async () => (await bindings.delete(binding), list()), [], "the bindings");
+        equal(await bindings.delete(binding), true);
+        await eventually(list, [], "the bindings");
       }
       equal(
         await codeOf(bindings.put({ id, principal: "web", roles: [id], scope: "edge", resource: "e" })),
