@@ -37,7 +37,7 @@ describe.each(before)("Danube %s", (generation) => {
 });
 
 test("the admin API reports the Danube version required for topic names with dots", async () => {
-  await using broker = await startBroker();
+  await using broker = await startBroker({ generation: "0.15" });
   const { topics, close } = connectAdmin(broker.adminUrl);
   const rejected = await rejection(topics.create("/default/orders.v1", { dispatch: "reliable" }));
   expect(rejected).toMatchObject({ code: "INVALID_TOPIC", message: expect.stringContaining("require Danube 0.17") });
