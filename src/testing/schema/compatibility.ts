@@ -1,18 +1,11 @@
 import { findAvroIncompatibility } from "./avro-compatibility.ts";
 import { toAvroType } from "./avro-types.ts";
 import type { ParsedSchema } from "./definitions.ts";
-import type { Json } from "./json.ts";
-import { findJsonIncompatibilities } from "./json-compatibility.ts";
+import { findJsonIncompatibilities, type Side } from "./json-compatibility.ts";
 
 export const compatibilityModes = ["none", "backward", "forward", "full"] as const;
 
 export type CompatibilityMode = (typeof compatibilityModes)[number];
-
-/** One of two schemas that are compared, with the name that error messages use for it. */
-export interface Side {
-  readonly name: "old" | "new";
-  readonly root: Json;
-}
 
 /** Returns the errors that a real broker reports for a change between two schemas of one type. */
 export function findIncompatibilities(previous: ParsedSchema, next: ParsedSchema, mode: CompatibilityMode): string[] {

@@ -1,7 +1,6 @@
 import { isObject } from "../../lib/json.ts";
 import { resolvePointer } from "../../lib/json-pointer.ts";
 import { writeExact } from "../../schema/exact-json.ts";
-import type { Side } from "./compatibility.ts";
 import { compareUtf8, type Json, type JsonObject } from "./json.ts";
 
 // Real brokers understand only some keywords, and reject any change to the text of the others, such as `anyOf`. They
@@ -18,6 +17,12 @@ const knownKeywords = new Set([
   "type", "enum", "const", "properties", "required", "additionalProperties", "items", "$ref", "definitions", "$defs",
   "$schema", "$id", "$comment", "title", "description", "examples", "default", "deprecated", "readOnly", "writeOnly",
 ]);
+
+/** One of two schemas that are compared, with the name that error messages use for it. */
+export interface Side {
+  readonly name: "old" | "new";
+  readonly root: Json;
+}
 
 interface Incompatibility {
   readonly path: string;

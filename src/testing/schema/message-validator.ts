@@ -1,8 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { StreamMessage } from "../../../gen/danube/danube_api_pb.ts";
-import type { ClusterMetadata } from "../state/metadata.ts";
-import type { SchemaBinding } from "./bindings.ts";
+import type { SchemaBinding, SchemaBindings } from "./bindings.ts";
 import type { ParsedSchema } from "./definitions.ts";
+import type { SchemaStore } from "./store.ts";
 
 /** Throws the real broker's error if the topic's validation policy rejects a message. */
 export type MessageValidator = (message: StreamMessage) => void;
@@ -17,7 +17,10 @@ interface CachedVersion {
  * Creates the validator of a loaded topic. Real brokers keep the versions that it has looked up until the topic is
  * unloaded or bound to another subject, so it does not notice a permanent delete, or the reuse of a version number.
  */
-export function createMessageValidator(topic: string, { schemas, schemaBindings }: ClusterMetadata): MessageValidator {
+export function createMessageValidator(
+  topic: string,
+  { schemas, schemaBindings }: { schemas: SchemaStore; schemaBindings: SchemaBindings },
+): MessageValidator {
   const cache = new Map<string, CachedVersion>();
   let cachedSubject: string | undefined;
 
