@@ -157,8 +157,8 @@ function encodeResponse(output: DescMessage, response: { message: unknown } | un
 
 /**
  * Restores the field that protobuf-es drops when it decodes a CreateProducer request. The request sets two fields of
- * the version oneof, so that Danube 0.5 brokers cannot misread it (see producer/setup/create-call.ts). protobuf-es keeps
- * only the last of the two fields.
+ * the version oneof, so that Danube 0.5 brokers cannot misread it (see producer/setup/create-call.ts). protobuf-es
+ * keeps only the last of the two fields.
  */
 function restoreVersionField<M extends Message>(message: M): M {
   const { schemaRef } = message as Partial<ProducerRequest>;

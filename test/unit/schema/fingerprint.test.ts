@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { fingerprintOf, toCanonicalText } from "../../../src/schema/fingerprint.ts";
 import type { SchemaType } from "../../../src/schema/schema.ts";
 
-// The first 16 digits of the fingerprints that Danube 0.15.1 returned for these definitions.
+// The first 16 digits of the fingerprints that Danube 0.23.0 returned for these definitions.
 // biome-ignore format: a table
 const seen: [SchemaType, string, string, string][] = [
   ["json_schema", "number notation", '{ "minimum": 1.0, "maximum": 1e3, "multipleOf": 0.01 }', "c51908e4777af3ce"],
