@@ -143,7 +143,8 @@ export const anyRows: ErrorRow[] = [
   },
   {
     id: "roles-unread",
-    rpcs: authorizedRpcs.filter((rpc) => rpc !== "Ack"),
+    // Ack failures are not classified, and the client's probe for consumer ID 0 would use up a stream's fault.
+    rpcs: authorizedRpcs.filter((rpc) => rpc !== "Ack" && rpc !== "ReceiveMessages"),
     when: "the broker cannot read the role definitions",
     status: Code.PermissionDenied,
     message: "authorization check failed: …",
@@ -179,7 +180,7 @@ export const anyRows: ErrorRow[] = [
     rpcs: allRpcs,
     when: "the broker does not implement the RPC (version mismatch)",
     status: Code.Unimplemented,
-    message: "…",
+    message: "",
     error: { code: "UNSUPPORTED", outcome: rejected },
     recovery: "none",
     provoke: tampered((rpc) => ({ rpc, method: "NoSuchMethod" })),
