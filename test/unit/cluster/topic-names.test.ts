@@ -27,11 +27,11 @@ describe.each(before)("Danube %s", (generation) => {
         deadLetter: topic,
         create: { dispatch: "non-reliable" },
       }),
-      danube.schemas.ofTopic(topic),
     ];
     for (const error of await Promise.all(calls.map((call) => rejection(call)))) {
       expect(error).toMatchObject(expectedError);
     }
+    expect(await rejection(danube.schemas.ofTopic(topic))).toMatchObject({ code: "INVALID_TOPIC" });
     await danube.close();
   });
 });
