@@ -16,7 +16,8 @@ interface Removal<T> {
   find(admin: Admin): Promise<T | undefined>;
   /** Describes the consequences of the deletion. The text completes the prompt "This deletes NAME, …". */
   describeImpact(resource: T): string;
-  remove(admin: Admin): Promise<unknown>;
+  /** Resolves with `false` if the resource turns out not to exist. */
+  remove(admin: Admin): Promise<boolean>;
 }
 
 /** Prompts for confirmation and deletes a resource, if it exists. Resolves with the exit code. */
@@ -38,8 +39,7 @@ export async function remove<T>(
     if (!(await confirmAction(toSingleLine(`This deletes ${name}, ${describeImpact(resource)}`), values))) {
       return undefined;
     }
-    await remove(admin);
-    return true;
+    return remove(admin);
   });
   if (deleted === undefined) {
     return 1;

@@ -86,10 +86,10 @@ describe("topics", () => {
   test("topics list and topics describe show a partitioned topic as a single topic", async () => {
     const topic = newTopic();
     await outputOf("topics", "create", topic, "--reliable", "--partitions", "2");
-    const partitions = [0, 1].map((i) => ({ topic: `${topic}-part-${i}`, dispatch: "reliable" }));
+    const partitions = [0, 1].map((i) => ({ topic: `${topic}-part-${i}`, dispatch: "reliable", broker: "0" }));
     const listed = { topic, dispatch: "reliable", partitions };
     expect(await json("topics", "list")).toContainEqual(listed);
-    expect(await outputOf("topics", "list", "default")).toMatch(new RegExp(`^${topic} +reliable +2$`, "m"));
+    expect(await outputOf("topics", "list", "default")).toMatch(new RegExp(`^${topic} +reliable +2 +0$`, "m"));
     expect(await outputOf("topics", "list", "system")).toBe("TOPIC  DISPATCH  PARTITIONS  BROKERS");
 
     const subscribed = await subscribedTopic("billing");
@@ -106,7 +106,7 @@ describe("topics", () => {
     expect(await outputOf("topics", "delete", topic)).toBe(`${topic}: not found`);
   });
 
-  test("topics unload moves only reliable topics to another broker", async () => {
+  test("topics unload moves a topic to another broker", async () => {
     await using cluster = await startBroker({ brokers: 2, loadMs: 5 });
     vi.stubEnv("DANUBE_ADMIN_URL", cluster.adminUrl);
     const [topic, other] = [newTopic(), newTopic()];
@@ -118,7 +118,17 @@ describe("topics", () => {
     const before = await ownerOf();
     expect(await outputOf("topics", "unload", topic)).toBe(`${topic}: moving to another broker`);
     await expect.poll(ownerOf).not.toBe(before);
-    expect(await failure("topics", "unload", other, "--yes")).toMatchObject({ code: "UNSUPPORTED" });
+    expect(await outputOf("topics", "unload", other, "--yes")).toBe(`${other}: moving to another broker`);
+  });
+
+  test("topics create prints the broker's warning to stderr", async () => {
+    await using cluster = await startBroker({ brokers: 2, storage: "local" });
+    const topic = newTopic();
+    expect(await run(["topics", "create", topic, "--reliable", "--json", "--admin", cluster.adminUrl])).toMatchObject({
+      code: 0,
+      stdout: expect.not.stringContaining("warning"),
+      stderr: expect.stringMatching(`warning: ${topic}: .* stored only on its broker`),
+    });
   });
 });
 
@@ -128,7 +138,7 @@ describe("subscriptions", () => {
     const create = ["subscriptions", "create", topic, "billing", "--type", "exclusive", "--broker", url] as const;
     expect(await failure(...create)).toMatchObject({ code: "TOPIC_NOT_FOUND" });
     await outputOf("topics", "create", topic, "--reliable", "--partitions", "2");
-    // With a failure policy the subscription is listed, but it retains no messages yet.
+    // A failure policy alone retains no messages.
     await outputOf("subscriptions", "policy", topic, "billing", "--ack-timeout-ms", "60000");
     expect(await outputOf(...create)).toBe(`billing of ${topic}: created, exclusive`);
     expect(await json(...create)).toEqual({ subscription: "billing", topic, created: false });
@@ -192,10 +202,12 @@ describe("subscriptions", () => {
     expect(broker.calls("GetSubscriptionFailurePolicy")).toBe(reads + 1);
   });
 
-  test("subscriptions policy says when a change takes effect", async () => {
-    const policy = ["subscriptions", "policy", await subscribedTopic("billing"), "billing"] as const;
-    expect(await outputOf(...policy, "--redeliveries", "9")).toMatch(/takes effect .* next loads the topic/);
-    expect(await outputOf(...policy)).not.toContain("takes effect");
+  test("subscriptions unsubscribe does not report a policy without a subscription as deleted", async () => {
+    const topic = await subscribedTopic("billing");
+    await outputOf("subscriptions", "policy", topic, "later", "--redeliveries", "9");
+    expect(await outputOf("subscriptions", "unsubscribe", topic, "later", "--yes")).toBe(
+      `later of ${topic}: not found`,
+    );
   });
 
   test("subscriptions backlog marks estimates and unknown figures", async () => {
@@ -204,7 +216,7 @@ describe("subscriptions", () => {
     vi.stubEnv("DANUBE_ADMIN_URL", server.adminUrl);
     const topic = newTopic();
     const { send } = await client.createProducer({ topic, subscriptions: [{ name: "audit" }, { name: "billing" }] });
-    await outputOf("subscriptions", "policy", topic, "later", "--redeliveries", "9");
+    await outputOf("subscriptions", "seek", topic, "later", "beginning");
     await Promise.all(Array.from({ length: 12 }, () => send("order")));
     await using billing = await client.subscribe({ topic, subscription: "billing" });
     void billing.run(() => {});
@@ -212,17 +224,17 @@ describe("subscriptions", () => {
 
     const counts = { topic, published: 12, delivered: 0 };
     expect(await json("subscriptions", "backlog", topic)).toEqual([
-      { ...counts, subscription: "audit", backlog: null, estimate: 12 },
+      { ...counts, subscription: "audit", backlog: 12, estimate: 12 },
       { ...counts, subscription: "billing", backlog: 0, estimate: 0, delivered: 12 },
-      { ...counts, subscription: "later", backlog: null, estimate: null },
+      { ...counts, subscription: "later", backlog: null, estimate: 12 },
     ]);
     const table = await outputOf("subscriptions", "backlog", topic, "--metrics", String(server.metricsUrls[0]));
-    expect(table).toMatch(/audit +~12 +12 +0\n.*billing +0 +12 +12\n.*later +\? +12 +0$/);
+    expect(table).toMatch(/audit +12 +12 +0\n.*billing +0 +12 +12\n.*later +~12 +12 +0$/);
   });
 
-  test("subscriptions backlog says how to get metrics", async () => {
+  test("subscriptions backlog needs metrics only if they are asked for", async () => {
     const args = ["subscriptions", "backlog", await subscribedTopic("billing")];
-    expect(await run(args)).toMatchObject({ code: 1, stderr: expect.stringContaining("--prom-exporter") });
+    expect(await run(args)).toMatchObject({ code: 0, stdout: expect.stringMatching(/billing +0 +\? +\?/) });
     const url = `http://127.0.0.1:${await refusingPort()}/metrics`;
     const stderr = expect.stringMatching(`${url}: .*; set --metrics to use another URL`);
     expect(await run([...args, "--metrics", url])).toMatchObject({ code: 1, stderr });
