@@ -2,7 +2,7 @@ import { detailsOf } from "../../lib/error-details.ts";
 import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
 import { findCause } from "../../transport/error-causes.ts";
 import { Canceled, DeadlineExceeded, NotFound, Unavailable } from "../../wire/code.ts";
-import { drainingPattern } from "./legacy-rules.ts";
+import { drainingPattern } from "./error-table.ts";
 
 /**
  * - `"lost-broker"`: the call got no response from its broker, which may have crashed, hung or restarted.

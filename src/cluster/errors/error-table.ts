@@ -22,7 +22,6 @@ import {
 } from "../../wire/code.ts";
 import { isTokenFailure } from "../auth/token-failure.ts";
 import { nameHint } from "../names/topic-name.ts";
-import { drainingPattern, legacyRules } from "./legacy-rules.ts";
 
 /** Matches the refusal of a producer's dispatch mode. The second wording is that of Danube 0.17 or later. */
 export const dispatchMismatchPattern: RegExp = /dispatch strategy does not match|requested reliable dispatch, but/i;
@@ -30,6 +29,9 @@ export const dispatchMismatchPattern: RegExp = /dispatch strategy does not match
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
 export const decodeErrorPattern: RegExp =
   /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
+
+/** How brokers before Danube 0.23 reject a message while they unload its topic. */
+export const drainingPattern: RegExp = /draining or closed/i;
 
 /** Whether a broker has rejected a message because it is unloading the topic. */
 export function isDraining({ cause }: DanubeError): boolean {
@@ -170,6 +172,15 @@ const brokerRules: readonly ErrorRule[] = [
   // Every storage error is reported as PERMISSION_DENIED. The write buffer fails after the message is in the log, and
   // after a disk error, the broker may write the message later.
   { calls: sendCalls, status: PermissionDenied, text: /publish the message: (other|unsupported|[\w/ ]+ error):|wal writer|write buffer/i, code: "UNAVAILABLE", action: "retry-limited", outcome: "unknown" },
+];
+
+// The responses that only brokers before Danube 0.23 return.
+// biome-ignore format: one rule per line
+export const legacyRules: readonly ErrorRule[] = [
+  { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
+  { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'Danube 0.11 or later requires a JWT as "token"', options: ["token"] },
+  { calls: sendCalls, status: PermissionDenied, text: drainingPattern, code: "UNAVAILABLE", action: "locate" },
+  { calls: sendCalls, status: PermissionDenied, text: /not attached to topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
 ];
 
 const commonRules: readonly ErrorRule[] = [...transportRules, ...legacyRules, ...brokerRules];

@@ -4,8 +4,7 @@ import { creating, notPosted } from "./create.ts";
 
 // CreateProducer races and internal broker failures.
 
-/** A race between two steps of a call that do not wait. */
-export const oneThread = "the setups' brokers have one thread, so nothing runs between the two steps";
+const oneThread = "the setups' brokers have one thread, so nothing runs between the two steps";
 
 export const createRaceRows: ErrorRow[] = [
   {
