@@ -62,15 +62,15 @@ scenario("a higher limit revives a blocked subscription", async (sim) => {
 });
 
 scenario.each([
-  ["a lower limit drops", 0, ["failed"]],
-  ["a shorter maximum delay redelivers", 5, ["failed", "failed"]],
-] as const)("%s a message that is waiting for its redelivery", async (sim, _, limit, expected) => {
+  ["a lower limit drops", 0, 70_000, ["failed"]],
+  ["a shorter maximum delay redelivers", 5, 2_000, ["failed", "failed"]],
+] as const)("%s a message that is waiting for its redelivery", async (sim, _, limit, waitMs, expected) => {
   const { publish, subscribe, setPolicy } = await start(sim);
   const consumer = await subscribe();
   const stream = consumer.receive();
   await publish("failed");
   await consumer.nack((await stream.count(1))[0] as StreamMessage, 60_000);
   await setPolicy(limit, Poison.Drop, 1_000n);
-  await sim.sleep(2_000);
+  await sim.sleep(waitMs);
   expect(stream.texts()).toEqual(expected);
 });
