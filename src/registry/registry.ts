@@ -26,7 +26,7 @@ export interface Definition {
 }
 
 /** Human-readable metadata of a registration. */
-export interface RegistrationMetadata {
+interface RegistrationMetadata {
   description: string;
   createdBy: string;
   tags: readonly string[];
