@@ -38,7 +38,7 @@ export interface ClientApi {
 }
 
 /** Calls one broker with `invoke`, which follows no redirect. */
-export type Attempt<T> = (invoke: RpcInvoker, broker: { url: string; isRedirected: boolean }) => Promise<T>;
+type Attempt<T> = (invoke: RpcInvoker, broker: { url: string; isRedirected: boolean }) => Promise<T>;
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {

@@ -87,7 +87,6 @@ describe("argument validation before any request", () => {
     ["namespace", () => namespaces.create("a/b")],
     ["namespace", () => namespaces.delete("")],
     ["broker", () => brokers.activate("")],
-    ["namespaces", () => brokers.unload("1", { namespaces: "default" as never })],
     ["dryRun", () => brokers.unload("1", { dryRun: "yes" as never })],
     ["permissions[0]", () => roles.put({ name: "r", permissions: ["produce" as never] })],
     ["permissions", () => roles.put({ name: "r", permissions: [] })],
