@@ -73,9 +73,9 @@ const safeEdits: [name: string, before: object, after: object][] = [
   ["an event becomes a union", event("placed"), events(event("paid"))],
   ["a union's limit rises", of(z.string().max(3).or(z.email().max(5))), of(z.string().max(9).or(z.email().max(5)))],
   ["a recursive schema changes", tree({ at: Address.nullable() }), tree({ at: Address.extend(note).nullable() })],
-  ["Valibot's length falls", ...([5, 3].map((n) => toStandardJsonSchema(v.pipe(v.string(), v.minLength(n)))) as [object, object])],
+  ["Valibot's length falls", toStandardJsonSchema(v.pipe(v.string(), v.minLength(5))), toStandardJsonSchema(v.pipe(v.string(), v.minLength(3)))],
   ["ArkType's union grows", type({ a: "'x' | null" }), type({ a: "'x' | 'y' | null" })],
-  ["ArkType's cycle changes", ...(["null", "null | number"].map((a) => type.module({ node: { a: `string | ${a}`, "next?": "node" } } as never).node) as [object, object])],
+  ["ArkType's cycle changes", type.module({ node: { a: "string | null", "next?": "node" } }).node, type.module({ node: { a: "string | null | number", "next?": "node" } }).node],
 ];
 
 describe("the broker", () => {
