@@ -19,7 +19,7 @@ export async function runContract(
   args: readonly string[],
 ): Promise<Counts> {
   await using brokers = await launch({ name: `contract-${setup}`, brokers: contractSetups[setup] });
-  const child = spawn(process.execPath, ["scripts/test.ts", "--suite", "contract", "--generation", "0.23", ...args], {
+  const child = spawn(process.execPath, ["scripts/test.ts", "--suite", "contract", ...args], {
     env: { ...process.env, DANUBE_TEST_URL: brokers.urls.join(), DANUBE_TEST_ADMIN_URL: brokers.urls[0] },
     stdio: ["ignore", "pipe", "inherit"],
   });
