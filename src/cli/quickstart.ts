@@ -13,7 +13,7 @@ const topic = "/default/opticks";
 export const quickstart: Command = defineCommand({
   name: "quickstart",
   description: `
-Start an embedded three-broker cluster that emulates Danube 0.19, publish about a thousand lines of text, read them back, and verify
+Start an embedded three-broker cluster that emulates Danube 0.23, publish about a thousand lines of text, read them back, and verify
 that every line arrived exactly once and in order.`,
   options: {},
   run: runQuickstart,
@@ -24,7 +24,7 @@ async function runQuickstart(): Promise<number> {
   const lines = text.trimEnd().split("\n");
 
   await using cluster = await startBroker({ brokers: 3 });
-  print(`cluster      three embedded brokers at ${cluster.urls.join(", ")}, emulating Danube 0.19`);
+  print(`cluster      three embedded brokers at ${cluster.urls.join(", ")}, emulating Danube 0.23`);
 
   await using danube = connect({ brokers: cluster.urls });
   await danube.ready();

@@ -20,6 +20,7 @@ export interface Guarantee {
 
 /** Long enough for the client to start probing an unresponsive broker. */
 const shortTimeouts: Options = { sendTimeoutMs: 5_000, createTimeoutMs: 5_000 };
+const logWriteFailure = "Unable to publish the message: WAL error: wal write failed: I/O error: No space left on device";
 const closeTimeoutMs = 500;
 /** One second to release a consumer, and two to delete a reply subscription. */
 const closeOverrunMs = 3_000;
@@ -90,7 +91,7 @@ export const promises: Guarantee[] = [
   ...[
     { first: "a lost response", fault: { drop: "response" } as const, by: "the client" },
     { first: "a lost response", fault: { drop: "response" } as const, by: "an interceptor" },
-    { first: "a failed log write", fault: { code: 7, message: "WAL write failed" }, by: "an interceptor" },
+    { first: "a failed log write", fault: { code: 7, message: logWriteFailure }, by: "an interceptor" },
   ].map(
     ({ first, fault, by }): Guarantee => ({
       title: `has an unknown outcome after ${first}, although the retry by ${by} is rejected`,
