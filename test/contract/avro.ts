@@ -147,7 +147,8 @@ export const avroCases: Case[] = [
       const rows = (label: string) => raw(context.subject(label), "avro", row);
       await accepted(danube, context, "accepted", avro(context.subject("accepted"), { schema: row }), [value]);
       await expectRejected(danube, context, "container", rows("containers"), containerOf(value), datumOf(value));
-      await expectRejected(danube, context, "json", rows("jsons"), utf8(JSON.stringify(value)), datumOf(value));
+      // Not `value`, whose 19 bytes of JSON are a valid datum too.
+      await expectRejected(danube, context, "json", rows("jsons"), utf8('{"id":1,"note":"long"}'), datumOf(value));
       await expectRejected(danube, context, "nothing", rows("nothing"), new Uint8Array(0));
     },
   },

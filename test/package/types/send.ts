@@ -87,8 +87,8 @@ export async function types(danube: Danube): Promise<void> {
   await users.send({ id: "1", total: 2 });
   // @ts-expect-error: id must be a string
   await users.send({ id: 1, total: 2 });
-  // @ts-expect-error: encoding is required
-  avro("orders", { schema: { type: "record" } });
+  // @ts-expect-error: "binary" is not an encoding
+  avro("orders", { schema: { type: "record" }, encoding: "binary" });
 
   const messages = await danube.createProducer({ topic, schema: protobuf("messages", StreamMessageSchema) });
   await messages.send({ producerName: "p" });

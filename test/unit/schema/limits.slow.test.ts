@@ -36,15 +36,17 @@ describe("Avro", () => {
   const decode = (file: Uint8Array, schema: object = empty) =>
     avro("s", { schema, encoding: "container" }).decode?.(file);
 
-  test.each([utf8("Привет"), utf8(""), Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0x0f)])(
-    "rejects the payload %j because the container file magic bytes are missing",
+  test.each([utf8("Привет"), utf8("Obj\x01"), Uint8Array.of(0xfe, 0xff, 0xff, 0xff, 0x0f)])(
+    "rejects the payload %j that is neither a container nor a datum",
     (bytes) => {
-      expect(() => decode(bytes)).toThrow("not an Avro object container file");
+      expect(() => decode(bytes)).toThrow("trailing bytes");
     },
   );
 
   test("rejects a container header with an excessive entry count", () => {
-    expect(() => decode(Buffer.concat([utf8("Obj\x01"), long(2 ** 31)]))).toThrow(/limit of \d+ decoded values/);
+    expect(() => decode(Buffer.concat([utf8("Obj\x01"), long(2 ** 31), utf8("\x16avro.schema")]))).toThrow(
+      /limit of \d+ decoded values/,
+    );
   });
 
   test.each(["null", record("Nothing", {}), { type: "fixed", name: "None", size: 0 }])(
