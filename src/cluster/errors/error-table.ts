@@ -176,7 +176,7 @@ const brokerRules: readonly ErrorRule[] = [
 
 // The responses that only brokers before Danube 0.23 return.
 // biome-ignore format: one rule per line
-export const legacyRules: readonly ErrorRule[] = [
+const legacyRules: readonly ErrorRule[] = [
   { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
   { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'Danube 0.11 or later requires a JWT as "token"', options: ["token"] },
   { calls: sendCalls, status: PermissionDenied, text: drainingPattern, code: "UNAVAILABLE", action: "locate" },
