@@ -312,7 +312,7 @@ describe("closing during createProducer()", () => {
 
 describe("persistent and unrecognized failures", () => {
   test("reports that no broker serves an unloaded non-reliable topic", async () => {
-    const broker = await cluster();
+    const broker = await cluster({ generation: "0.15" });
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "non-reliable" });
     await send("before");
     await broker.unloadTopic(topic);
@@ -322,7 +322,7 @@ describe("persistent and unrecognized failures", () => {
   });
 
   test("reports that no broker serves the topic after a standalone broker restarts", async () => {
-    const broker = await cluster({ brokers: 1 });
+    const broker = await cluster({ brokers: 1, generation: "0.15" });
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
     await send("before");
     await broker.restart(0);
