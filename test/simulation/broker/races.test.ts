@@ -40,6 +40,11 @@ async function start(sim: Simulation, faults: BrokerOptions["faults"]) {
     subscribe,
     publish,
     move,
+    /** Makes a query while the topic leaves `owner` and returns to it. At other times, brokers redirect the query. */
+    async whileMoving(owner: number, query: () => Promise<unknown>): Promise<void> {
+      cluster.setDrainMs(200);
+      await Promise.all([move(owner), sim.sleep(50).then(query)]);
+    },
     admin: (broker: number) => createClient(TopicAdmin, transportTo(broker)),
     /** Resolves to the broker's error message, if any. */
     createProducer: (broker: number) =>
@@ -133,6 +138,10 @@ describe("early-producer-opens-second-log", () => {
 describe("log-query-opens-stale-log", () => {
   const faults = ["log-query-opens-stale-log"] as const;
   type Query = (context: Awaited<ReturnType<typeof start>>) => Promise<unknown>;
+  const inMove =
+    (query: Query, owner = 0): Query =>
+    (context) =>
+      context.whileMoving(owner, () => query(context));
   const timeRange: Query = ({ admin }) => admin(1).getTopicTimeRange({ name: topic });
 
   const harmful: Record<string, Query> = {
@@ -143,12 +152,14 @@ describe("log-query-opens-stale-log", () => {
       admin(1).seekSubscription({ topic, subscription, toTimestampNs: 1n }).catch(String),
   };
   const harmless: Record<string, Query> = {
-    "a query to the owner": ({ admin }) => admin(0).getTopicTimeRange({ name: topic }),
-    "a query to a third broker": ({ admin }) => admin(2).getTopicTimeRange({ name: topic }),
-    "a query before a restart": (context) => timeRange(context).then(() => context.cluster.restart(1)),
-    "a query with no message since the last move": (context) => context.move(2).then(() => timeRange(context)),
-    "ExplainConsumerStall without a subscription": ({ admin }) => admin(1).explainConsumerStall({ topic }),
-    GetSubscriptionFailurePolicy: ({ admin }) => admin(1).getSubscriptionFailurePolicy({ topic, subscription }),
+    "a redirected query": (context) => expect(timeRange(context)).rejects.toThrow("is served by broker 0"),
+    "a query to the owner": inMove(({ admin }) => admin(0).getTopicTimeRange({ name: topic })),
+    "a query to a third broker": inMove(({ admin }) => admin(2).getTopicTimeRange({ name: topic })),
+    "a query before a restart": (context) => inMove(timeRange)(context).then(() => context.cluster.restart(1)),
+    "a query with no message since the last move": (context) =>
+      context.move(2).then(() => inMove(timeRange, 2)(context)),
+    "ExplainConsumerStall without a subscription": inMove(({ admin }) => admin(1).explainConsumerStall({ topic })),
+    GetSubscriptionFailurePolicy: inMove(({ admin }) => admin(1).getSubscriptionFailurePolicy({ topic, subscription })),
   };
 
   async function receiveAfter(sim: Simulation, query: Query, enabled: BrokerOptions["faults"] = faults) {
@@ -158,8 +169,8 @@ describe("log-query-opens-stale-log", () => {
   }
 
   for (const [name, query] of Object.entries(harmful)) {
-    scenario(`${name} on the next owner loses messages`, async (sim) => {
-      expect(await receiveAfter(sim, query)).toEqual(["f"]);
+    scenario(`${name} on a later owner during a move loses messages`, async (sim) => {
+      expect(await receiveAfter(sim, inMove(query))).toEqual(["f"]);
     });
   }
   for (const [name, query] of Object.entries(harmless)) {
@@ -168,7 +179,7 @@ describe("log-query-opens-stale-log", () => {
     });
   }
   scenario("does not occur unless it is listed", async (sim) => {
-    expect(await receiveAfter(sim, timeRange, "0.19")).toEqual(everything);
+    expect(await receiveAfter(sim, inMove(timeRange), "0.23")).toEqual(everything);
   });
 });
 

@@ -12,7 +12,7 @@ const rttMs = 100;
 const drainTimesMs = [200, 280, 360, 440, 520, 600, 1_000];
 
 async function start(sim: Simulation, options: BrokerOptions = {}, partitions?: number) {
-  const cluster = await sim.startCluster({ brokers: 3, ...options });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, ...options });
   const moving = partitions ? `${topic}-part-1` : topic;
   await cluster.createTopic(topic, { partitions });
   await cluster.createTopic(`${moving}-dlq`);

@@ -56,7 +56,7 @@ describe("the wait for a new topic", () => {
   });
 
   scenario.each(["createProducer", "subscribe"])("does not count against the timeout of %s", async (sim, call) => {
-    const { danube } = await setUp(sim, { brokers: 3, loadMs: 900 });
+    const { danube } = await setUp(sim, { generation: "0.19", brokers: 3, loadMs: 900 });
     const options = { topic, createTimeoutMs: 500 };
     const opening =
       call === "subscribe"

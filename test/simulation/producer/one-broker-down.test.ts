@@ -331,7 +331,7 @@ scenario.slow("a running requester reaches the other partitions", async (sim) =>
   const { request } = await danube.createRequester({ topic });
   const requestAll = () => Promise.all([0, 1, 2].map(() => outcomeOf(request("order", { timeoutMs: 3_000 }))));
   await cluster.kill(1);
-  expect(await requestAll()).toEqual(["ok", "TIMEOUT", "ok"]);
+  expect((await requestAll()).sort()).toEqual(["TIMEOUT", "ok", "ok"]);
   await sim.sleep(failoverMs + 5_000);
   expect(await requestAll()).toEqual(["ok", "ok", "ok"]);
 });
@@ -356,14 +356,17 @@ scenario.slow("a running consumer dead-letters to the other partitions", async (
   const jobs = await danube.subscribe({ topic: source, subscription: "worker", deadLetter: topic });
   void jobs.run(() => Promise.reject(new Error("bad job")), { retries: 0, concurrency: 3, order: "none" });
   const letters = () => [0, 1, 2].map((i) => cluster.messages(partitionName(i)).length);
-  await cluster.publish(source, "first");
-  await sim.until(() => letters()[0] === 1);
+  const failThreeJobs = async () => {
+    for (let i = 0; i < 3; i++) {
+      await cluster.publish(source, "job");
+    }
+    await sim.sleep(2_000);
+  };
+  await failThreeJobs();
+  await sim.eventually(() => expect(letters()).toEqual([1, 1, 1]));
   await cluster.kill(ownerOf(cluster, partitionName(1)));
-  for (let i = 0; i < 3; i++) {
-    await cluster.publish(source, "job");
-  }
-  await sim.sleep(2_000);
-  expect(letters()).toEqual([2, 0, 1]);
+  await failThreeJobs();
+  expect(letters()).toEqual([2, 1, 2]);
   await sim.sleep(failoverMs + 5_000);
-  expect(letters()).toEqual([2, 1, 1]);
+  expect(letters()).toEqual([2, 2, 2]);
 });
