@@ -21,7 +21,7 @@ export async function startCluster(
   placement: Record<string, number>,
   options: BrokerOptions = {},
 ): Promise<SimulatedCluster> {
-  const cluster = await sim.startCluster({ brokers: 3, failoverMs, ...options });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, failoverMs, ...options });
   for (const [name, broker] of Object.entries(placement)) {
     await cluster.createTopic(name);
     await cluster.moveTopic(name, broker);

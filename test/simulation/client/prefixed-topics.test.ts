@@ -15,7 +15,7 @@ const servedBy = (cluster: SimulatedCluster, topic: string) =>
 
 /** Starts a cluster with these topics. `shift` shifts their assignment to brokers. */
 async function withNames(sim: Simulation, shift: number, options: BrokerOptions = {}): Promise<SimulatedCluster> {
-  const cluster = await sim.startCluster({ brokers: 3, ...options });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, ...options });
   const danube = sim.spawn().connect();
   for (const topic of [...Array.from({ length: shift }, (_, i) => `/default/shift${i}`), ...names]) {
     await danube.createProducer({ topic, dispatch: "reliable" });
@@ -91,7 +91,7 @@ scenario.slow("finds the topic's owner behind a load-balancing proxy", async (si
 });
 
 scenario("keeps a single owner when a producer is created for a moved topic", async (sim) => {
-  const cluster = await sim.startCluster({ brokers: 3 });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3 });
   const danube = sim.spawn().connect();
   await danube.createProducer({ topic: "/default/first" });
   const short = await danube.createProducer({ topic: "/default/orders", dispatch: "reliable" });
@@ -111,7 +111,7 @@ scenario("keeps a single owner when a producer is created for a moved topic", as
 });
 
 scenario.slow("the embedded broker returns the wrong owner for some topic names that share a prefix", async (sim) => {
-  const cluster = await sim.startCluster({ brokers: 3 });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3 });
   const danube = sim.spawn().connect();
   // Topics are assigned round-robin, so the short name and the longer names end up on different brokers.
   await danube.createProducer({ topic: "/default/first" });

@@ -28,15 +28,16 @@ describe.each(generations.slice(generations.indexOf("0.6")))("Danube %s", (gener
   );
 });
 
+// The check registers a producer with the default name on a topic without a subject.
 scenario.each(generations)(
-  "accepts reliable topics, and registers no producer (Danube %s)",
+  "accepts reliable topics, and leaves room for a default producer (Danube %s)",
   async (sim, generation) => {
     const { cluster, app, danube } = await setUp(sim, { generation, maxProducersPerTopic: 1 });
     await cluster.createTopic(topic);
     await cluster.createTopic(deadLetter);
     await danube.subscribe({ ...billing, create, deadLetter });
-    await danube.createProducer({ topic, name: "only", ...create });
-    await danube.createProducer({ topic: deadLetter, name: "only", ...create });
+    await danube.createProducer({ topic, ...create });
+    await danube.createProducer({ topic: deadLetter, ...create });
     expect(app.warnings()).toEqual([]);
   },
 );

@@ -11,7 +11,7 @@ type Type = "exclusive" | "shared";
 
 /** Leaves the cursor of "billing" past the end of the log on broker 1. Broker 0 serves the admin URL. */
 async function strandCursor(sim: Simulation, type: Type) {
-  const cluster = await sim.startCluster({ brokers: 3, faults: allBugsOf("0.15.1") });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, faults: allBugsOf("0.15.1") });
   await cluster.createTopic(topic, { dispatch: "reliable" });
   await cluster.moveTopic(topic, 2);
   const handled: string[] = [];

@@ -15,7 +15,7 @@ const topic = "/default/jobs";
 type ReplicaOptions = ClientOptions & { isStuck?: boolean; adminDelayMs?: number; link?: LinkShape };
 
 async function startCluster(sim: Simulation, faults = allBugsOf("0.15.1")) {
-  const cluster = await sim.startCluster({ brokers: 3, faults });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, faults });
   await cluster.createTopic(topic, { dispatch: "reliable" });
   await cluster.moveTopic(topic, 1);
   const { send } = await sim.spawn().connect().createProducer({ topic, dispatch: "reliable" });

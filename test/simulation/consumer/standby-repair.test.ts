@@ -7,7 +7,7 @@ const topic = "/default/orders";
 scenario.slow.each([0, 5_000, 15_000])(
   "a standby does not prevent a repair whose deletion takes %i ms",
   async (sim, delayMs) => {
-    const cluster = await sim.startCluster({ brokers: 3, faults: allBugsOf("0.15.1") });
+    const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, faults: allBugsOf("0.15.1") });
     await cluster.createTopic(topic);
     await cluster.moveTopic(topic, 1);
     const handled: string[] = [];
@@ -39,7 +39,7 @@ scenario.slow.each([0, 5_000, 15_000])(
 );
 
 scenario.slow("repairs a subscription whose last message was taken over during its handler", async (sim) => {
-  const cluster = await sim.startCluster({ brokers: 2, faults: ["resumed-subscription-stops"] });
+  const cluster = await sim.startCluster({ generation: "0.15", brokers: 2, faults: ["resumed-subscription-stops"] });
   await cluster.createTopic(topic);
   await cluster.moveTopic(topic, 0);
   const options = { topic, subscription: "billing", type: "exclusive" } as const;
