@@ -5,12 +5,12 @@ import type { Producer } from "../../producer/types.ts";
 import { isContainer } from "../../schema/avro/container.ts";
 import { isDecimal } from "../../schema/numbers/decimal-text.ts";
 import type { DumpedSchema } from "../consume/dump-schemas.ts";
-import { isJsonPayload } from "../consume/payload.ts";
+import { isJsonPayload } from "../json-payload.ts";
 import { withPackage } from "../optional-package.ts";
 import { copyVersion } from "./copied-schemas.ts";
 
 /** How to publish a message of a dump. */
-export interface Copy {
+interface Copy {
   /** Not set if the message must go without its schema ID. */
   readonly producer?: Producer<Uint8Array>;
   /** Set if the payload had to be converted. */

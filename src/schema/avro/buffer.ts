@@ -4,9 +4,8 @@ import avsc from "avsc";
 export type Buffer = ReturnType<avsc.Type["toBuffer"]>;
 
 /** The static methods of `Buffer` that are in use. */
-export interface BufferConstructor {
+interface BufferConstructor {
   alloc(size: number): Buffer;
-  concat(parts: readonly Uint8Array[]): Buffer;
   from(bytes: ArrayLike<number>): Buffer;
   from(buffer: ArrayBufferLike, byteOffset: number, length: number): Buffer;
   from(text: string, encoding?: "hex" | "latin1"): Buffer;
