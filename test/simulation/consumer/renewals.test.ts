@@ -71,7 +71,7 @@ scenario.each(cases)("does not repeatedly reopen the stream for %s", async (sim,
 });
 
 scenario.slow("preserves message order when a consumer takes over during a stream renewal", async (sim) => {
-  const cluster = await sim.startCluster();
+  const cluster = await sim.startCluster({ generation: "0.15" });
   await cluster.createTopic(topic);
   const { danube, subscription: before } = await subscribed(sim, "exclusive");
   void before.run(hang).catch(() => {});

@@ -82,7 +82,7 @@ scenario.slow(
 
 scenario.slow("a producer with an intent completes the topic whose first partition it has recreated", async (sim) => {
   const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
-  const { send } = await danube.createProducer({ ...options, create: { intent: "event_stream" } });
+  const { send } = await danube.createProducer({ ...options, create: { intent: "event_stream" }, route: () => 0 });
   await moveFirst(cluster);
   cluster.fault({ rpc: "CreateProducer", delayMs: 3_000 });
   const sending = send("a");
