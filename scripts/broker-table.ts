@@ -11,18 +11,6 @@ interface Row {
 }
 
 const visibleRows: readonly Row[] = [
-  {
-    feature: "registry",
-    cells: [
-      "Schema registry: `danube.schemas`, schema versions, Avro, Protobuf, `double`",
-      "A topic keeps the schema that it was created with: bytes, text, JSON or `int64` (as decimal digits). Other schemas arrive as bytes, with the warning `SCHEMA_DIFFERS`.",
-    ],
-  },
-  {
-    feature: "topicSchemaConfig",
-    cells: ["`configureTopic`, `validationPolicy` and `topicConfig` of `danube.schemas`", "`UNSUPPORTED`"],
-  },
-  { feature: "listSubjects", cells: ["`danube.schemas.subjects`", "`UNSUPPORTED`"] },
   { feature: "keyShared", cells: ['`subscribe` with `type: "key-shared"`', "`UNSUPPORTED`"] },
   {
     feature: "routingKey",
@@ -107,6 +95,13 @@ const visibleRows: readonly Row[] = [
 ];
 
 const hiddenRows: readonly Row[] = [
+  { feature: "registry", cells: ["Brokers have a schema registry", "rejects a registry from before 0.22."] },
+  { feature: "topicSchemaConfig", cells: ["A topic's schema settings can be changed", "requires this for schemas."] },
+  { feature: "listSubjects", cells: ["The registry lists its subjects", "requires this for schemas."] },
+  { feature: "exactNames", cells: ["Topics are matched by their whole name", "accepts every name that brokers do."] },
+  { feature: "oldRouting", cells: ["Topics are matched by a part of their name", "asks every broker for the owner."] },
+  { feature: "closeConsumer", cells: ["Consumers can be closed, and expire", "lets its consumers expire."] },
+  { feature: "oldConsumers", cells: ["Consumers stay registered until an unload", "reuses the consumer's name."] },
   {
     feature: "inlineSchema",
     cells: [

@@ -27,7 +27,6 @@ const conflict = (fix: string) => ({ code: "TOPIC_CONFLICT", message: expect.str
 test.each([
   [`produce ${plain} -m x --partitions 2`, "omit --partitions to use the existing layout, or use another name"],
   [`produce ${split} -m x --partitions 4`, "add partitions with `danube topics create` (this changes"],
-  ["produce /default/spl -m x", "use another name"],
   [`topics create ${plain} --reliable --partitions 2`, "omit --partitions"],
   [`topics create ${split} --reliable`, "set --partitions to 3"],
   [`consume ${plain} --partition 0`, "remove the partition selection"],
