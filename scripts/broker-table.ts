@@ -100,6 +100,7 @@ const hiddenRows: readonly Row[] = [
   { feature: "listSubjects", cells: ["The registry lists its subjects", "requires this for schemas."] },
   { feature: "exactNames", cells: ["Topics are matched by their whole name", "accepts every name that brokers do."] },
   { feature: "oldRouting", cells: ["Topics are matched by a part of their name", "asks every broker for the owner."] },
+  { feature: "adminRedirects", cells: ["The admin API redirects to a topic's owner", "follows the redirect."] },
   { feature: "closeConsumer", cells: ["Consumers can be closed, and expire", "lets its consumers expire."] },
   { feature: "oldConsumers", cells: ["Consumers stay registered until an unload", "reuses the consumer's name."] },
   {

@@ -16,7 +16,7 @@ import { advertisedMetricsUrl } from "./admin-address.ts";
 import { isLegacyBroker } from "./broker-version.ts";
 import type { AdminCalls } from "./calls.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
-import { type Owner, resolveOwners } from "./owners.ts";
+import { type OwnerAccess, resolveOwners } from "./owners.ts";
 
 /** Brokers update the lag every 500 ms, so they have done so between two readings that are this far apart. */
 const readingIntervalMs = 1_000;
@@ -144,7 +144,10 @@ export function createBacklogQuery(
   };
 }
 
-async function queryBacklog({ topic, invoke }: Owner, subscription: string): Promise<ReportedBacklog | undefined> {
+async function queryBacklog(
+  { topic, invoke }: OwnerAccess,
+  subscription: string,
+): Promise<ReportedBacklog | undefined> {
   const request = { topic, subscription };
   const { status, backlog } = toDiagnosis(await invoke(explainConsumerStall, request), subscription);
   if (status === "subscription_not_found") {

@@ -20,14 +20,14 @@ const pollMs = 100;
 const unredirectedCalls: readonly string[] = ["CreateProducer", "Subscribe", "Unsubscribe"];
 
 /** Calls the owner of a topic or partition. */
-export interface Owner {
+export interface OwnerAccess {
   topic: string;
   invoke: RpcInvoker;
   /** Like `invoke`, with `resource` instead of the topic name in error messages. */
   invokerFor(resource: string): RpcInvoker;
 }
 
-export interface OwnedPartition extends TopicSummary, Owner {
+export interface OwnedPartition extends TopicSummary, OwnerAccess {
   /** Number of partitions of the whole topic, or 0 if it is not partitioned. */
   partitions: number;
 }
@@ -45,7 +45,7 @@ export async function resolveOwners(calls: AdminCalls, topic: string): Promise<O
 }
 
 /** The first call that needs the owner finds it, and later calls start at that broker. */
-export function ownerOf(calls: AdminCalls, topic: string): Owner {
+export function ownerOf(calls: AdminCalls, topic: string): OwnerAccess {
   let ownerUrl: string | undefined;
   function invokerFor(resource: string): RpcInvoker {
     return (rpc, request) =>

@@ -16,7 +16,7 @@ import { listRegisteredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode, matchesBrokerMessage } from "./errors.ts";
 import { waitUntilListed } from "./find-topics.ts";
-import { type Owner, ownerOf } from "./owners.ts";
+import { type OwnerAccess, ownerOf } from "./owners.ts";
 
 /**
  * Deletes a subscription from one topic or partition. Resolves with `false` if it turns out not to exist.
@@ -46,7 +46,7 @@ function sendUnsubscribe({ call }: AdminCalls, topic: string, subscription: stri
   return call(TopicAdmin.method.unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
 }
 
-async function unsubscribeOnOwner(owner: Owner, subscription: string): Promise<boolean> {
+async function unsubscribeOnOwner(owner: OwnerAccess, subscription: string): Promise<boolean> {
   const { topic } = owner;
   const invoke = owner.invokerFor(`${subscription} on ${topic}`);
   const request = { topic, subscription };
@@ -74,7 +74,7 @@ async function unsubscribeOnOwner(owner: Owner, subscription: string): Promise<b
  * sets the type, which matters if another one connects before the deletion.
  */
 async function loadSubscription(
-  { topic, invoke }: Owner,
+  { topic, invoke }: OwnerAccess,
   subscription: string,
   subscriptionType: ConsumerRequest["subscriptionType"],
 ): Promise<void> {

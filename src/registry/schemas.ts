@@ -154,7 +154,7 @@ export interface Schemas {
    */
   delete(subject: string, version: number): Promise<void>;
   /**
-   * Deletes all versions of a subject, as {@link delete} does. Topics stay bound to the subject. The next registration,
+   * Deletes all versions of a subject, as {@link Schemas.delete} does. Topics stay bound to the subject. The next registration,
    * which a starting producer makes unless it has `register: false`, restores the subject with a new version of any
    * type, without a compatibility check. Rejects with `SCHEMA_NOT_FOUND` if the subject has never been registered. Uses
    * the DeleteSubject RPC.

@@ -85,7 +85,7 @@ test.each([true, false])(
     await send("order", { attributes });
     await admin.topics.unload(deadLetter);
     if (!hasAdmin) {
-      broker.fault({ rpc: "ListNamespaceTopics", ...denied, times: 100 });
+      broker.fault({ rpc: "ListSubscriptions", ...denied, times: 100 });
       expect((await replayOn(broker, deadLetter)).code).toBe(1);
     }
     expect(await replayOn(broker, deadLetter, ...(hasAdmin ? [] : ["--skip-topic-check"]))).toEqual({
@@ -98,6 +98,6 @@ test.each([true, false])(
 );
 
 test("rejects an invalid topic name before connecting", async () => {
-  const { code, stderr } = await run(["dead-letters", "replay", "dead-orders"]);
-  expect([code, stderr]).toEqual([2, expect.stringContaining("/default/dead-orders")]);
+  const { code, stderr } = await run(["dead-letters", "replay", "dead orders"]);
+  expect([code, stderr]).toEqual([2, expect.stringContaining("dead orders")]);
 });

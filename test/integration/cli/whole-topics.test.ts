@@ -26,7 +26,7 @@ test.each([
   ]);
 });
 
-test("subscriptions create warns if the broker reports no cursor for a key-shared subscription", async () => {
+test("subscriptions create creates a key-shared subscription that has only a failure policy", async () => {
   const { broker, admin } = await createFixture();
   await broker.createTopic(topic);
   await broker.publish(topic, "a");
@@ -41,7 +41,8 @@ test("subscriptions create warns if the broker reports no cursor for a key-share
     "-b",
     broker.adminUrl,
   ]);
-  expect([code, stderr]).toEqual([0, expect.stringContaining("reports no cursor for billing")]);
+  expect([code, stderr]).toEqual([0, ""]);
+  expect(await admin.subscriptions.exists(topic, "billing")).toBe(true);
 });
 
 test.each([

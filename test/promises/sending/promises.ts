@@ -20,7 +20,8 @@ export interface Guarantee {
 
 /** Long enough for the client to start probing an unresponsive broker. */
 const shortTimeouts: Options = { sendTimeoutMs: 5_000, createTimeoutMs: 5_000 };
-const logWriteFailure = "Unable to publish the message: WAL error: wal write failed: I/O error: No space left on device";
+const logWriteFailure =
+  "Unable to publish the message: WAL error: wal write failed: I/O error: No space left on device";
 const closeTimeoutMs = 500;
 /** One second to release a consumer, and two to delete a reply subscription. */
 const closeOverrunMs = 3_000;
