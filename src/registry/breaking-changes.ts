@@ -7,7 +7,7 @@ import { fingerprintOf } from "../schema/fingerprint.ts";
 import { internalsOf } from "../schema/internals.ts";
 import type { Schema } from "../schema/schema.ts";
 import { compareVersions, fetchVersions } from "./compare-versions.ts";
-import { matchesDefinition } from "./definition-match.ts";
+import { isSameVersion, matchesDefinition } from "./definition-match.ts";
 import { describeOverride, ignoreCodes } from "./errors.ts";
 import type { Definition } from "./registry.ts";
 import type { RegisteredSchema, Schemas } from "./schemas.ts";
@@ -57,7 +57,7 @@ async function compareWithHistory(schemas: History, latest: RegisteredSchema, ne
   const { subject, compatibility: mode } = latest;
   const versions = await fetchVersions(schemas, latest);
   // A rollback deploys a registered definition.
-  if (versions.some(({ type, definition }) => type === next.type && isSameDefinition(definition, next.definition))) {
+  if (versions.some(({ type, definition }) => type === next.type && isSameVersion(definition, next.definition))) {
     return [];
   }
   const comparator = await next.loadComparator();

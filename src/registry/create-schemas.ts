@@ -4,8 +4,10 @@ import { parseTopic } from "../cluster/names/topic-name.ts";
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { closedError } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
+import { utf8 } from "../lib/bytes.ts";
 import { checkInteger } from "../lib/check.ts";
 import type { Protocol } from "../protocol/protocol.ts";
+import { withoutOutline } from "../schema/json/outline-link.ts";
 import { checkSubject, maxVersion, type SchemaType } from "../schema/schema.ts";
 import {
   checkCheckOptions,
@@ -74,17 +76,27 @@ export function createSchemas(context: SchemasContext): Schemas {
       checkSubject(subject);
       checkCheckOptions(options);
       const { type, compatibility } = options;
-      const newSchemaDefinition = new TextEncoder().encode(definitionText(options));
       const request = {
         subject,
         schemaType: type,
-        newSchemaDefinition,
         ...(compatibility !== undefined && { compatibilityMode: compatibility }),
       };
-      const { isCompatible, errors } = await inTime(`check ${subject}`, (signal) =>
-        registry.call(rpc.checkCompatibility, request, subject, signal),
-      );
-      return { compatible: isCompatible, errors: [...errors] };
+      const check = (form: string) =>
+        inTime(`check ${subject}`, (signal) =>
+          registry.call(
+            rpc.checkCompatibility,
+            { ...request, newSchemaDefinition: utf8.encode(form) },
+            subject,
+            signal,
+          ),
+        );
+      const definition = definitionText(options);
+      const { isCompatible, errors } = await check(definition);
+      // `register` tries the form without an outline too.
+      const plain = isCompatible ? definition : withoutOutline(definition);
+      return plain !== definition && (await check(plain)).isCompatible
+        ? { compatible: true, errors: [] }
+        : { compatible: isCompatible, errors: [...errors] };
     },
     async setCompatibility(subject, compatibilityMode) {
       checkSubject(subject);

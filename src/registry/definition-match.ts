@@ -3,6 +3,7 @@
 import { isObject } from "../lib/json.ts";
 import { isSameDefinition } from "../schema/definitions.ts";
 import { fingerprintOf } from "../schema/fingerprint.ts";
+import { withoutOutline } from "../schema/json/outline-link.ts";
 import type { Schema } from "../schema/schema.ts";
 import type { RegisteredSchema } from "./schemas.ts";
 
@@ -10,6 +11,11 @@ type Described = Pick<Schema<never, unknown>, "type" | "definition" | "isSame">;
 
 /** The attributes of an Avro schema that say nothing about its values. Java's tools add the second to every string. */
 const avroAnnotations: readonly string[] = ["doc", "avro.java.string"];
+
+/** Whether two definitions are the same version of a schema, although only one of them may have an outline. */
+export function isSameVersion(a: string, b: string): boolean {
+  return isSameDefinition(withoutOutline(a), withoutOutline(b));
+}
 
 export async function isSame(schema: Described, registered: string): Promise<boolean> {
   // The promise of an async function would otherwise match every definition.

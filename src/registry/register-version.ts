@@ -33,15 +33,9 @@ export async function registerVersion(
     return await subject.register(definition);
   } catch (error) {
     const generated = generatedOf(schema);
-    if (!generated?.forms || !isDanubeError(error) || error.code !== "SCHEMA_INCOMPATIBLE") {
+    if (!generated?.withSharedOutline || !isDanubeError(error) || error.code !== "SCHEMA_INCOMPATIBLE") {
       throw error;
     }
-    const { plain, withSharedOutline } = generated.forms;
-    const attempt = async (form: string | undefined) =>
-      form === undefined || form === definition
-        ? undefined
-        : subject.register(form).catch(ignoreCodes("SCHEMA_INCOMPATIBLE"));
-
     const latest = await subject.latest();
     if (latest.type !== schema.type) {
       throw error;
@@ -54,16 +48,13 @@ export async function registerVersion(
     if (schema.isSame?.(latest.definition) && passes("full")) {
       return latest;
     }
-    // A subject without outlines accepts this form as long as its unions and tuples stay the same.
-    const registration = await attempt(plain);
-    if (registration) {
-      return registration;
-    }
-    // The last form hides parts from the broker's comparison, so the client's own must leave no doubt.
+    // This form hides parts from the broker's comparison, so the client's own must leave no doubt.
     if (!passes(latest.compatibility) || !passes(latest.compatibility, compare.cautious)) {
       throw error;
     }
-    return (await attempt(withSharedOutline(latest.definition))) ?? Promise.reject(incomparableError(latest, error));
+    const form = generated.withSharedOutline(latest.definition);
+    const registration = form && (await subject.register(form).catch(ignoreCodes("SCHEMA_INCOMPATIBLE")));
+    return registration || Promise.reject(incomparableError(latest, error));
   }
 }
 

@@ -8,14 +8,15 @@ import {
 } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { recover } from "../cluster/errors/recovery.ts";
-import type { DanubeError } from "../errors.ts";
+import { type DanubeError, isDanubeError } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
 import { utf8 } from "../lib/bytes.ts";
 import { isUnknownCall } from "../protocol/version-mismatch.ts";
+import { withoutOutline } from "../schema/json/outline-link.ts";
 import type { SchemaType } from "../schema/schema.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
-import { classifyRegistryError, type RegistryCall } from "./errors.ts";
+import { classifyRegistryError, ignoreCodes, type RegistryCall } from "./errors.ts";
 import { rejectingOldRegistries } from "./old-registry.ts";
 import type { Compatibility, RegisteredSchema, Registration, SchemaVersionSummary } from "./schemas.ts";
 
@@ -87,9 +88,17 @@ export function createRegistry(cluster: Cluster): Registry {
     call,
     lastError: (subject) => lastErrors.get(subject),
     async register(subject, { type, definition }, metadata, signal) {
-      const schemaDefinition = utf8.encode(definition);
-      const request = { subject, schemaType: type, schemaDefinition, ...metadata, tags: [...metadata.tags] };
-      return toRegistration(await call(registerSchema, request, subject, signal));
+      const request = { subject, schemaType: type, ...metadata, tags: [...metadata.tags] };
+      const register = (form: string) =>
+        call(registerSchema, { ...request, schemaDefinition: utf8.encode(form) }, subject, signal);
+      const response = await register(definition).catch(async (error) => {
+        const plain = isDanubeError(error) && error.code === "SCHEMA_INCOMPATIBLE" && withoutOutline(definition);
+        // A subject without outlines accepts the plain form as long as its unions and tuples stay the same.
+        const accepted =
+          plain && plain !== definition && (await register(plain).catch(ignoreCodes("SCHEMA_INCOMPATIBLE")));
+        return accepted || Promise.reject(error);
+      });
+      return toRegistration(response);
     },
     async get(schemaId, version, signal) {
       const request = { schemaId, ...(version !== undefined && { version }) };

@@ -30,8 +30,8 @@ export interface GeneratedDefinition {
   readonly definition: string;
   /** Whether a registered definition comes from the same schema, including its descriptions and defaults. */
   isUnchanged(registered: string): boolean;
-  /** Other definitions that accept the same values. A definition that the application has passed has none. */
-  readonly forms: { readonly plain: string; withSharedOutline(latest: string): string | undefined } | undefined;
+  /** Returns a form whose outline brokers can compare with `latest`. A definition that the application has passed has none. */
+  readonly withSharedOutline: ((latest: string) => string | undefined) | undefined;
 }
 
 /** Whether decoding a payload needs the registered schema of its writer. An optional one only checks the result. */

@@ -1,5 +1,7 @@
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
+import { fetchVersions } from "../../registry/compare-versions.ts";
+import { isSameVersion } from "../../registry/definition-match.ts";
 import type { Registration, Schemas } from "../../registry/schemas.ts";
 import type { DumpedSchema } from "../consume/dump-schemas.ts";
 import { cliName } from "../invocation.ts";
@@ -31,6 +33,10 @@ export async function copyVersion(
     const message = `the schema version of this message was not found in subject ${subject}; include the first line that uses this version, which contains the definition`;
     throw new DanubeError("SCHEMA_NOT_FOUND", message);
   }
+  const sameVersion = existing.length > 0 ? await findSameVersion(schemas, subject, definition) : undefined;
+  if (sameVersion !== undefined) {
+    return sameVersion;
+  }
 
   const history = earlier ?? [];
   const missing = history.slice(history.findLastIndex((entry) => versionOf(entry.fingerprint) !== undefined) + 1);
@@ -54,6 +60,12 @@ export async function copyVersion(
     );
   }
   return registered.version;
+}
+
+/** An outline changes the fingerprint, and only one of the two clusters may have it. */
+async function findSameVersion(schemas: Schemas, subject: string, definition: string): Promise<number | undefined> {
+  const versions = await fetchVersions(schemas, await schemas.latest(subject));
+  return versions.findLast((known) => isSameVersion(known.definition, definition))?.version;
 }
 
 function register(

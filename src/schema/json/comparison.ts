@@ -6,7 +6,7 @@ import { areEquivalent } from "./equivalence.ts";
 import { findJsonIncompatibilities } from "./evolution.ts";
 import { ignoringGeneratorQuirks, withoutGeneratorQuirks } from "./generator-quirks.ts";
 import { withSharedOutline } from "./outline.ts";
-import { parseWithoutOutline } from "./outline-link.ts";
+import { withoutOutline } from "./outline-link.ts";
 import { findJsonRejections } from "./rejections.ts";
 import { isAlwaysStripped } from "./stripped-members.ts";
 import { findUndescribedChanges } from "./undescribed-rules.ts";
@@ -51,12 +51,11 @@ export function createEquivalenceCheck({
 
 /** `plain` is the definition without its outline, if the client has generated it. */
 export function describeGenerated(definition: string, plain: string | undefined, isZod: boolean): GeneratedDefinition {
-  const normalize = (text: string) =>
-    isZod ? withoutGeneratorQuirks(text) : JSON.stringify(parseWithoutOutline(text));
+  const normalize = isZod ? withoutGeneratorQuirks : withoutOutline;
   return {
     definition,
     isUnchanged: (registered) => isSameDefinition(normalize(definition), normalize(registered)),
-    forms: plain === undefined ? undefined : { plain, withSharedOutline: (latest) => withSharedOutline(plain, latest) },
+    withSharedOutline: plain === undefined ? undefined : (latest) => withSharedOutline(plain, latest),
   };
 }
 

@@ -42,3 +42,8 @@ export function splitOutline(schema: unknown): { definition: unknown; outline: u
 export function parseWithoutOutline(text: string): unknown {
   return splitOutline(JSON.parse(text)).definition;
 }
+
+/** Returns a definition of any type as its library generated it. Releases without outlines registered that form. */
+export function withoutOutline(text: string): string {
+  return text.includes(outlineReference) ? JSON.stringify(parseWithoutOutline(text)) : text;
+}

@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
+import { z } from "zod";
 import { avro } from "../../../src/entries/avro.ts";
-import type { Compatibility } from "../../../src/entries/main.ts";
+import { type Compatibility, json, registerSchema } from "../../../src/entries/main.ts";
+import { withoutOutline } from "../../../src/schema/json/outline-link.ts";
 import { run } from "../../support/command.ts";
 import { createFixture } from "../../support/fixture.ts";
 
@@ -85,4 +87,27 @@ test("suggests changing the compatibility mode when a copied schema version is i
     code: 1,
     stderr: expect.stringContaining("schema compatibility users none"),
   });
+});
+
+test("a copy uses the version that differs only in its outline", async () => {
+  const [source, target] = await Promise.all([createFixture(), createFixture()]);
+  const schema = json("users", { schema: z.object({ address: z.object({ city: z.string() }).nullable() }) });
+  const plain = json("users", { schema: JSON.parse(withoutOutline(schema.definition as string)) });
+  await (await source.danube.createProducer({ topic, dispatch: "reliable", schema: plain })).send({ address: null });
+  await registerSchema(target.danube, schema);
+  await target.broker.createTopic(topic);
+  const { stdout } = await run([
+    "consume",
+    topic,
+    "--from",
+    "beginning",
+    "--count",
+    "1",
+    "--json",
+    "-b",
+    source.broker.adminUrl,
+  ]);
+  const copied = await run(["produce", topic, "--json", "-r", "-q", "-b", target.broker.adminUrl], stdout);
+  expect([copied.code, copied.stderr]).toEqual([0, ""]);
+  expect(target.broker.messages(topic)).toMatchObject([{ schemaVersion: 1 }]);
 });

@@ -170,7 +170,7 @@ const backlogOf = (name: string, partition = "") =>
 
 test("reports the backlog of each partition once for all producers, and 0 when they have closed", async () => {
   const topic = "/default/backlog";
-  await using server = await startBroker({ metrics: true });
+  await using server = await startBroker({ generation: "0.15", metrics: true });
   const options = { brokers: server.urls, metrics: server.metricsUrls };
   await using first = connect({ ...options, telemetry: openTelemetry(api) });
   await using second = connect({ ...options, telemetry: openTelemetry(api) });

@@ -162,7 +162,7 @@ test("creates the subscriptions on a newly added partition", async () => {
   await send("a");
   const orders = await danube.subscribe({ topic, subscription: "billing" });
   expect((await orders.run(() => {}, { limit: 1, forMs: 10_000 })).handled).toBe(1);
-  expect(warnings()).toEqual([expect.stringMatching(/^SUBSCRIPTION_MISSING: .*any other subscription/)]);
+  expect(warnings()).toEqual([]);
 });
 
 test("creates subscriptions when the broker responds slowly", async () => {

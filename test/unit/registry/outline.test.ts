@@ -11,7 +11,7 @@ import { z as zod44 } from "zod-4.4";
 import { type Compatibility, connect, type Danube, json, registerSchema } from "../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { withSharedOutline } from "../../../src/schema/json/outline.ts";
-import { parseWithoutOutline } from "../../../src/schema/json/outline-link.ts";
+import { withoutOutline } from "../../../src/schema/json/outline-link.ts";
 import { check, choices } from "../../support/property.ts";
 import { createJsonChanges } from "./strict/json-changes.ts";
 import { type Library, libraries } from "./strict/json-libraries.ts";
@@ -33,7 +33,6 @@ afterAll(async () => {
 });
 
 const definitionOf = (schema: object) => json("s", { schema }).definition as string;
-const plainOf = (definition: string) => JSON.stringify(parseWithoutOutline(definition));
 const of = (member: z.ZodType, others: z.ZodRawShape = {}) => z.object({ id: z.string(), member, ...others });
 const note = { note: z.string().optional() };
 const Address = z.object({ city: z.string() });
@@ -133,7 +132,7 @@ test.each(["Zod", "Valibot", "ArkType"])("%s: an outline changes no verdict", { 
     const stringify = (_: string, value: unknown) => (typeof value === "bigint" ? String(value) : value);
     const values = Array.from({ length: 10 }, () => JSON.parse(JSON.stringify(change.sample(), stringify)));
     for (const [i, definition] of definitions.entries()) {
-      const plain = plainOf(definition);
+      const plain = withoutOutline(definition);
       const shared = withSharedOutline(plain, definitions[1 - i] as string) as string;
       const [expected, ...verdicts] = [plain, definition, shared]
         .map(validatorOf)
@@ -147,7 +146,7 @@ test.each(["Zod", "Valibot", "ArkType"])("%s: an outline changes no verdict", { 
 });
 
 describe("a subject whose version has no outline", () => {
-  const earlier = (schema: object, mode?: Compatibility) => subjectWith(plainOf(definitionOf(schema)), mode);
+  const earlier = (schema: object, mode?: Compatibility) => subjectWith(withoutOutline(definitionOf(schema)), mode);
   const deploy = (subject: string, schema: object, strict?: boolean) =>
     registerSchema(danube, json(subject, { schema }), { strict });
   const latestOf = async (subject: string) => (await danube.schemas.latest(subject)).definition;
@@ -162,7 +161,25 @@ describe("a subject whose version has no outline", () => {
       results.push(`${version} ${isNewVersion}`);
     }
     expect([results, warnings]).toEqual([["1 false", "2 true", "2 false", "1 false"], []]);
-    expect(plainOf(await latestOf(subject))).toBe(plainOf(definitionOf(after)));
+    expect(withoutOutline(await latestOf(subject))).toBe(withoutOutline(definitionOf(after)));
+  });
+
+  test("accepts the generated definition through the registry's own methods", async () => {
+    const subject = await subjectWith(withoutOutline(definitionOf(of(Address.nullable()))));
+    const register = (schema: object) =>
+      danube.schemas.register(subject, { type: "json_schema", definition: definitionOf(schema) });
+    expect(await brokerAccepts(subject, of(Address.nullable()))).toBe(true);
+    expect(await register(of(Address.nullable()))).toMatchObject({ version: 1, isNewVersion: false });
+    expect(await register(of(Address.nullable(), note))).toMatchObject({ version: 2 });
+    const breaking = of(Address.nullable(), { total: z.number() });
+    expect(await brokerAccepts(subject, breaking)).toBe(false);
+    await expect(register(breaking)).rejects.toMatchObject({ code: "SCHEMA_INCOMPATIBLE" });
+  });
+
+  test("registers a new default", async () => {
+    const priced = (currency: string) => of(Address.nullable(), { currency: z.string().default(currency) });
+    const subject = await subjectWith(withoutOutline(definitionOf(priced("EUR"))));
+    expect(await registerSchema(danube, json(subject, { schema: priced("USD") }))).toMatchObject({ version: 2 });
   });
 
   test('keeps that version in the mode "none", but registers a new description', async () => {
@@ -174,7 +191,7 @@ describe("a subject whose version has no outline", () => {
   test("gets no outline while the broker needs none, so that earlier releases recognize the version", async () => {
     const subject = await earlier(before, "full");
     await deploy(subject, before.extend(note));
-    expect(await latestOf(subject)).toBe(plainOf(definitionOf(before.extend(note))));
+    expect(await latestOf(subject)).toBe(withoutOutline(definitionOf(before.extend(note))));
   });
 
   test.each(["backward", "forward", "full"] as const)('evolves in the mode "%s", which it keeps', async (mode) => {
@@ -237,7 +254,7 @@ describe("after an update of the library", () => {
     ["the result of z.toJSONSchema()", (zod) => zod.toJSONSchema(order(zod))],
     ["a schema that is now written differently", (zod) => order(zod).extend({ note: zod.string().nullable() })],
   ])("%s keeps its version in the strictest mode", async (_, create) => {
-    const subject = await subjectWith(plainOf(definitionOf(create(old))), "full");
+    const subject = await subjectWith(withoutOutline(definitionOf(create(old))), "full");
     const registration = await registerSchema(danube, json(subject, { schema: create(z) }));
     expect([registration.version, registration.isNewVersion, warnings]).toEqual([1, false, []]);
   });

@@ -116,7 +116,7 @@ test("returns Unimplemented for RPCs that the emulated broker version does not s
   expect(await failure(six.calls.registry.listSubjects({}))).toEqual(absent);
   expect(await failure(six.calls.registry.listVersions({ subject: "s" }))).toEqual([
     Code.NotFound,
-    "Subject not found: s",
+    "subject 's' not found",
   ]);
   await using newest = await startLegacyBroker({});
   expect(await failure(newest.calls.auth.authenticate({ apiKey: "k" }))).toEqual(absent);
