@@ -7,10 +7,10 @@ import { startUnrecordedBroker } from "../../../src/testing/start.ts";
 vi.mock("../../../src/testing/start.ts");
 
 test.each<[string, string[], (number | undefined)[]]>([
-  ["50051 by default", [], [50_051]],
-  ["a free port if --port is set", ["--port", "0"], [undefined]],
+  ["50051 for Danube 0.15", ["--generation", "0.15"], [50_051]],
+  ["a free port if --port is set", ["--generation", "0.15", "--port", "0"], [undefined]],
   ["the value of --admin-port", ["--admin-port", "0"], [0]],
-  ["the client port for Danube 0.17 or later", ["--generation", "0.17"], [undefined]],
+  ["the client port by default", [], [undefined]],
 ])("the admin port is %s", async (_, args, expected) => {
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   const start = vi.mocked(startUnrecordedBroker).mockReset();
@@ -28,6 +28,6 @@ test.each<[string, string[], (number | undefined)[]]>([
 test("falls back to a free admin port when 50051 is in use", async () => {
   const start = vi.mocked(startUnrecordedBroker).mockReset();
   start.mockRejectedValue(new Error("taken"));
-  await expect(broker.run([])).rejects.toThrow("taken");
+  await expect(broker.run(["--generation", "0.15"])).rejects.toThrow("taken");
   expect(start.mock.calls.map(([options]) => options?.adminPort)).toEqual([50_051, undefined]);
 });

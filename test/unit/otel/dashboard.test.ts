@@ -30,7 +30,7 @@ const labelsIn = (text: string) =>
 
 beforeAll(async () => {
   const sdk = startSdk();
-  await using broker = await startBroker({ metrics: true });
+  await using broker = await startBroker({ generation: "0.15", metrics: true });
   const topic = "/default/dashboard";
   const telemetry = openTelemetry(api);
   // A real stall would take too long.

@@ -28,7 +28,7 @@ test("accepts dotted, multi-segment and single-segment topic names", async () =>
     const invalid = `The topic: ${topic} has an invalid format, should be: /namespace_name/topic_name`;
     expect(await failure(discovery.topicLookup({ topic }))).toEqual([Code.InvalidArgument, invalid]);
   }
-  await expect(fixture.broker.createTopic("plain")).rejects.toThrow("invalid format");
+  await expect(fixture.broker.createTopic("a b")).rejects.toThrow("invalid format");
   await fixture.broker.createTopic("/default/d.o.t", { partitions: 2 });
 });
 
