@@ -109,20 +109,20 @@ describe.each([
     return { dials: wire.dials(), turns: wire.turns() };
   }
 
-  test("the first send takes three round trips, and later sends take one", async () => {
+  test("the first send takes four round trips, and later sends take one", async () => {
     const broker = await cluster({ brokers: 1 });
     const { wire, options } = await tapBroker(broker);
     const others = createJobRunner(broker.urls);
     expect(await others({ messages: ["the topic is there"] })).not.toHaveProperty("error");
     const runJob = createJobRunner([], options);
-    expect(await count(wire, () => runJob({ messages: ["cold"] }))).toEqual({ dials: 1, turns: 3 });
+    expect(await count(wire, () => runJob({ messages: ["cold"] }))).toEqual({ dials: 1, turns: 4 });
     expect(await count(wire, () => runJob({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
     expect(await count(wire, () => runJob({ messages: ["warm"], keeps: "producer" }))).toEqual({ dials: 1, turns: 1 });
     expect(await count(wire, () => runJob({ messages: ["two", "more"], keeps: "producer" }))).toEqual({
       dials: 1,
       turns: 2,
     });
-    expect(await count(wire, () => runJob({ messages: ["cold"], keeps: "nothing" }))).toEqual({ dials: 1, turns: 3 });
+    expect(await count(wire, () => runJob({ messages: ["cold"], keeps: "nothing" }))).toEqual({ dials: 1, turns: 4 });
   });
 
   test("the first send to a new topic takes an extra round trip to query partitions", async () => {
@@ -130,7 +130,7 @@ describe.each([
     const { wire, options } = await tapBroker(broker);
     expect(await count(wire, () => createJobRunner([], options)({ messages: ["cold"] }))).toEqual({
       dials: 1,
-      turns: 4,
+      turns: 5,
     });
   });
 
@@ -144,7 +144,7 @@ describe.each([
     }
     const { wire, options } = await tapBroker(broker);
     const runJob = createJobRunner([], options);
-    expect(await count(wire, () => runJob({ messages: ["cold"] }))).toEqual({ dials: 2, turns: 4 });
+    expect(await count(wire, () => runJob({ messages: ["cold"] }))).toEqual({ dials: 2, turns: 5 });
     expect(await count(wire, () => runJob({ messages: ["warm"] }))).toEqual({ dials: 1, turns: 1 });
   });
 
