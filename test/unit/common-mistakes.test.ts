@@ -48,6 +48,8 @@ test("a second subject on one topic", async () => {
   await danube.createProducer({ topic: "/default/orders", schema: text("placed") });
   await expect(danube.createProducer({ topic: "/default/orders", schema: text("paid") })).rejects.toMatchObject({
     code: "SCHEMA_MISMATCH",
-    message: expect.stringMatching(/subject .placed., not .paid.; a topic has one subject, .* union .*, or use another topic$/),
+    message: expect.stringMatching(
+      /subject .placed., not .paid.; a topic has one subject, .* union .*, or use another topic$/,
+    ),
   });
 });
