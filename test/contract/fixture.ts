@@ -65,6 +65,8 @@ export interface Case {
   name: string;
   /** The required broker features. Default: none. A case never checks the broker version itself. */
   needs?: readonly Feature[];
+  /** The case subscribes, although it is listed among the publishing cases. */
+  subscribes?: true;
   /** The case uses the admin API. */
   needsAdmin?: true;
   /** The case requires the client to know every broker, which is not possible behind a proxy. */

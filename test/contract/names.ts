@@ -121,6 +121,7 @@ export const nameCases: Case[] = [
   },
   {
     name: "supports topic names with dots and multiple path segments",
+    subscribes: true,
     needs: ["topicPaths"],
     async run({ connect, topic, subscription, read, readPartitions }) {
       const danube = connect();
@@ -186,6 +187,7 @@ export const nameCases: Case[] = [
   ),
   {
     name: "treats every spelling of a topic name as one topic",
+    subscribes: true,
     needs: ["exactNames"],
     async run({ connect, topic: topicOf }) {
       const danube = connect();
@@ -273,6 +275,7 @@ export const nameCases: Case[] = [
   },
   {
     name: "replies to a reply topic whose name has no namespace",
+    subscribes: true,
     needs: ["exactNames"],
     async run({ connect, topic: topicOf, read }) {
       const danube = connect();
@@ -291,6 +294,7 @@ export const nameCases: Case[] = [
   },
   {
     name: "requests, dead-letters and replays Protobuf messages with short topic names",
+    subscribes: true,
     needs: ["exactNames"],
     async run({ connect, topic: topicOf, subject }) {
       const danube = connect();
@@ -321,6 +325,7 @@ export const nameCases: Case[] = [
   },
   {
     name: "supports any characters in the names of subscriptions, consumers and producers",
+    subscribes: true,
     needs: ["exactNames"],
     async run({ connect, topic: topicOf }) {
       const danube = connect();

@@ -49,7 +49,7 @@ const small: readonly Limitation[] = [
     reason: "the publish-only build has no subscribe()",
     fails: /(edge|web)\/full|got "UNSUPPORTED"/,
     cases: portableCases
-      .filter((testCase) => ![...cases, ...bufferReuseCases].includes(testCase))
+      .filter((testCase) => testCase.subscribes || ![...cases, ...bufferReuseCases].includes(testCase))
       .map(({ name }) => name),
   },
   {
