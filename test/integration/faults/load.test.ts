@@ -69,7 +69,8 @@ describe("1,000 topics on 3 brokers", () => {
     const creating = names.flatMap((name) => topics.map((topic) => createProducer({ topic, name })));
     const producers = await Promise.all(creating);
     expect(status().counters.lookups).toBeLessThanOrEqual(1_000 * times());
-    expect(broker.calls("CreateProducer") - before).toBeLessThanOrEqual(2_000 * times());
+    // A producer without `dispatch` makes a second call to detect the topic's.
+    expect(broker.calls("CreateProducer") - before).toBeLessThanOrEqual(2 * 2_000 * times());
     await Promise.all(producers.map(({ send, name }) => send(name)));
     expect(status().counters.lookups).toBeLessThanOrEqual(1_000 * times());
     expect(status().counters.messagesAcknowledged).toBe(2_000);

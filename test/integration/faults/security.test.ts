@@ -210,9 +210,9 @@ describe("error messages from a broker", () => {
     const danube = connect({ brokers: broker.urls, transport: "socket", onEvent: () => {} });
     onTestFinished(() => danube.close().then(() => broker.close()));
     const { send } = await danube.createProducer({ topic, order: "none" });
-    broker.fault({ rpc: "SendMessage", code: 7, message: "a".repeat(length) });
+    broker.fault({ rpc: "SendMessage", code: 3, message: `schema validation failed: ${"a".repeat(length)}` });
     expect(await Promise.allSettled([send("invalid"), send("valid")])).toMatchObject([
-      { reason: { code: "PROTOCOL", outcome: "unknown", retryable: false } },
+      { reason: { code: "SCHEMA_REJECTED", outcome: "rejected", retryable: false } },
       { status: "fulfilled" },
     ]);
   });
