@@ -174,7 +174,8 @@ const maxSubjectBytes = 255;
 /** Validates a subject name by the registry's rules. */
 export function checkSubject(subject: unknown): asserts subject is string {
   checkNonEmptyString("subject", subject);
-  if (/^_|\/|\.\.|[\p{White_Space}\p{Cc}]/u.test(subject)) {
+  // The last two classes are Unicode's white space and control characters.
+  if (/^_|\/|\.\.|[^\S\ufeff]|[^ -~\xa0-\uffff]/.test(subject)) {
     throw optionError(
       "subject",
       `must not start with "_", or contain "/", "..", white space or control characters; received ${describe(subject)}`,

@@ -12,7 +12,11 @@ export const segmentFormat = 'letters, digits, "_", "-" and "."';
 
 /** Whether `text` is a valid namespace, or a valid part of a topic name between two slashes. */
 export function isNameSegment(text: string): boolean {
-  return /^(?!\.\.?$)[\p{Alphabetic}\p{N}_.-]+$/u.test(text);
+  if (/^[ -~]*$/.test(text)) {
+    return /^(?!\.\.?$)[\w.-]+$/.test(text);
+  }
+  // biome-ignore lint/complexity/useRegexLiterals: an engine without Unicode tables would reject the whole module
+  return new RegExp("^[\\p{Alphabetic}\\p{N}_.-]+$", "u").test(text);
 }
 
 /**

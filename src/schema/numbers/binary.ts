@@ -41,7 +41,7 @@ const writtenForms: readonly RegExp[] = [
   // A number with anything before or after it
   /^[\s+-]*\d[\d.,]|[\d\s.,]{4}|^0x|NaN/,
   // Words
-  /^[A-Za-z ]+$|^\p{L}[\p{Ll} ]+$/u,
+  /^[A-Za-z ]+$/,
   // Digits, punctuation and letters of one case
   /^[A-Z]?[a-z\d\s.,:'"_+\-/%$\0]+$/,
   /^[A-Z\d\s.,:'"_+\-/%$]+$/,
@@ -50,7 +50,8 @@ const writtenForms: readonly RegExp[] = [
 ];
 
 function hasWrittenForm(text: string): boolean {
-  return writtenForms.some((form) => form.test(text));
+  // biome-ignore lint/complexity/useRegexLiterals: an engine without Unicode tables would reject the whole module
+  return writtenForms.some((form) => form.test(text)) || new RegExp("^\\p{L}[\\p{Ll} ]+$", "u").test(text);
 }
 
 function viewOf(data: Uint8Array): DataView | undefined {
@@ -60,7 +61,7 @@ function viewOf(data: Uint8Array): DataView | undefined {
 const utf8 = /* @__PURE__ */ new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** UTF-8 without control characters other than tabs and line ends, or a numeral in a C string that is padded with NULs. */
-const printable = /^(?:[^\p{Cc}\ufffd]|[\t\r\n])+$|^[\d.,+-]+\0+$/u;
+const printable = /^[\t\r\n -~\xa0-\ufffc\ufffe\uffff]+$|^[\d.,+-]+\0+$/;
 
 function isText(data: Uint8Array, hasForm: (text: string) => boolean): boolean {
   const text = utf8.decode(data);
