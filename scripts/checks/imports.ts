@@ -57,6 +57,7 @@ const layerOrder = [
   "registry",
   "context.ts",
   "backlog",
+  "provisioning",
   "replay",
   "admin",
   "producer",

@@ -1,3 +1,4 @@
+import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { sanitizeText } from "../lib/safe-text.ts";
@@ -5,9 +6,8 @@ import { shellCommand } from "../lib/shell-command.ts";
 import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { copySubscriptions, listPartitions, type WithOwner } from "../protocol/copy-subscriptions.ts";
-import { optionalTimeoutMs } from "../protocol/optional-query.ts";
 import { withoutWitnesses } from "../protocol/witness-name.ts";
+import { copySubscriptions, listPartitions, type WithOwner } from "../provisioning/copy-subscriptions.ts";
 import type { TopicGrowth, TopicSummary } from "./admin.ts";
 import { isLegacyBroker } from "./broker-version.ts";
 import type { AdminCalls } from "./calls.ts";

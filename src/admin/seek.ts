@@ -1,10 +1,10 @@
 import { seekSubscription } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { fetchStoredRange, readStoredMessages, type StoredRange } from "../cluster/operations/stored-log.ts";
 import { DanubeError } from "../errors.ts";
 import { describe } from "../lib/check.ts";
 import { classOf } from "../lib/cross-realm.ts";
 import { optionError } from "../lib/error-details.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { fetchStoredRange, readStoredMessages, type StoredRange } from "../protocol/stored-log.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
 
 /**

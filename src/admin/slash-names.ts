@@ -1,4 +1,4 @@
-import { isSingleConsumer, type SubscriptionType } from "../protocol/subscription-type.ts";
+import { isSingleConsumer, type SubscriptionType } from "../wire/subscription-type.ts";
 import type { Admin, AdminSubscriptions } from "./admin.ts";
 
 // Brokers truncate a listed subscription name at its first slash. Such a name is found only through its failure policy,

@@ -6,10 +6,10 @@ import {
   listSubscriptions,
   unsubscribe,
 } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { hasConsumers, toDiagnosis } from "../cluster/operations/topic-admin.ts";
+import { forgetSubscription } from "../cluster/topics/subscription-epochs.ts";
 import { DanubeError } from "../errors.ts";
 import { detailsOf, withDetails } from "../lib/error-details.ts";
-import { forgetSubscription } from "../protocol/subscription-epochs.ts";
-import { hasConsumers, toDiagnosis } from "../protocol/topic-admin.ts";
 import { adminAddressOf } from "./admin-address.ts";
 import { isLegacyBroker } from "./broker-version.ts";
 import { listRegisteredBrokers } from "./brokers.ts";

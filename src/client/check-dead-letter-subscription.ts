@@ -1,10 +1,10 @@
 import { findLayout } from "../cluster/operations/find-layout.ts";
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
+import { fetchSubscriptions } from "../cluster/operations/subscription-queries.ts";
 import { brokerTopicNames, partitionCount } from "../cluster/topics/partition-layout.ts";
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
-import { fetchSubscriptions } from "../protocol/subscription-queries.ts";
 import type { Danube } from "./danube.ts";
 import { internalsOf } from "./internals.ts";
 

@@ -1,13 +1,13 @@
 import { parseTopic } from "../cluster/names/topic-name.ts";
+import { checkDispatch, type Dispatch } from "../cluster/topics/dispatch.ts";
 import { parseDeadLetterTopic } from "../consumer/dead-letters/letter-topic.ts";
 import { checkBoolean, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import type { Payload } from "../producer/message.ts";
 import { type ProducerSubscription, resolveProducerOptions } from "../producer/options.ts";
-import { checkDispatch, type Dispatch } from "../protocol/dispatch.ts";
-import type { SubscriptionType } from "../protocol/subscription-type.ts";
 import { defaultSchema } from "../schema/primitives.ts";
 import type { PayloadDecoder, Schema } from "../schema/schema.ts";
+import type { SubscriptionType } from "../wire/subscription-type.ts";
 
 /** Options for {@link defineTopic}: the settings on which all producers and consumers of a topic must agree. */
 export interface TopicOptions<In = Payload, Out = Uint8Array, Name extends string = string> {

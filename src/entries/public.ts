@@ -8,7 +8,7 @@ export { lazyProducer } from "../client/lazy-producer.ts";
 export { registerSchema } from "../client/register-schema.ts";
 export { replayDeadLetters } from "../client/replay-dead-letters.ts";
 export { cacheIn } from "../producer/cache/external-cache.ts";
-export { reliable } from "../protocol/dispatch.ts";
+export { reliable } from "../cluster/topics/dispatch.ts";
 export { json } from "../schema/json/json.ts";
 export { bytes, double, int64, text } from "../schema/primitives.ts";
 export { ownSchema } from "../schema/custom-schema.ts";
@@ -17,7 +17,7 @@ export type { DeadLetter } from "../consumer/dead-letters/attributes.ts";
 export type { Message, NackOptions } from "../consumer/message.ts";
 export type { PartitionShare, SubscribeOptions } from "../consumer/options.ts";
 export type { PayloadDecoder } from "../schema/schema.ts";
-export type { SubscriptionType } from "../protocol/subscription-type.ts";
+export type { SubscriptionType } from "../wire/subscription-type.ts";
 export type {
   BatchOptions,
   CloseSubscriptionOptions,
@@ -60,7 +60,7 @@ export type { ConnectOptions } from "../client/options.ts";
 export type { ProducerCache } from "../producer/cache/snapshot.ts";
 export type { CacheStore } from "../producer/cache/external-cache.ts";
 export type { Access } from "../producer/setup/access.ts";
-export type { Dispatch, Intent, ReliableDispatch, ReliableOptions } from "../protocol/dispatch.ts";
+export type { Dispatch, Intent, ReliableDispatch, ReliableOptions } from "../cluster/topics/dispatch.ts";
 export type { BinaryData } from "../schema/primitives.ts";
 export type { MessageId, Payload } from "../producer/message.ts";
 export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOptions } from "../producer/options.ts";
@@ -100,7 +100,7 @@ export type { Contents } from "../consumer/jobs/payload.ts";
 export type { Reply, Requester, RequesterOptions, RequestOptions } from "../requester/types.ts";
 export type { ReplyOptions } from "../consumer/message.ts";
 export type { Position } from "../admin/seek.ts";
-export type { BrokerDiagnosis } from "../protocol/topic-admin.ts";
+export type { BrokerDiagnosis } from "../cluster/operations/topic-admin.ts";
 export type { Generation } from "../wire/generation.ts";
 export type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "../registry/schemas.ts";
 

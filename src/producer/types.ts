@@ -1,5 +1,5 @@
+import type { Dispatch } from "../cluster/topics/dispatch.ts";
 import type { DanubeError } from "../errors.ts";
-import type { Dispatch } from "../protocol/dispatch.ts";
 import type { MessageId, Payload } from "./message.ts";
 import type { CloseOptions, SendOptions } from "./options.ts";
 import type { WritableOptions } from "./writable.ts";

@@ -3,11 +3,11 @@ import type { BrokerClient, CallOptions } from "../cluster/connections/broker-cl
 import type { Target } from "../cluster/connections/connection-pool.ts";
 import { decodeErrorPattern, dispatchMismatchPattern } from "../cluster/errors/error-table.ts";
 import { hasLoaded } from "../cluster/operations/log-queries.ts";
+import type { DispatchState } from "../cluster/topics/dispatch.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import { isHttpFailure } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
 import { extendVisibilityProbe, keySharedProbe } from "../wire/probes.ts";
-import type { DispatchState } from "./dispatch.ts";
 
 /**
  * Whether the broker supports key-shared subscriptions (Danube 0.12 or later). The feature added no new call, only the

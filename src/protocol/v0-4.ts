@@ -1,8 +1,8 @@
 import { DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import { createProducer as createReliableProducer, RetentionPolicy } from "../../gen/danube_0_4/danube_api_wire.ts";
+import { defaultRetention } from "../cluster/topics/retention.ts";
 import type { Dialect, Retention } from "./dialect.ts";
 import { type InlineDialectOptions, inlineDialect } from "./inline-schema.ts";
-import { defaultRetention } from "./retention.ts";
 
 /** Protocol 0.4: CreateProducer carries the schema and, for a reliable topic, the retention. */
 export function reliableOptionsDialect(options: InlineDialectOptions): Dialect {

@@ -1,8 +1,8 @@
 import { DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import { createProducer as createInlineProducer } from "../../gen/danube_0_5/danube_api_wire.ts";
+import { warnIfRetentionIgnored } from "../cluster/topics/retention.ts";
 import type { Dialect } from "./dialect.ts";
 import { type InlineDialectOptions, inlineDialect } from "./inline-schema.ts";
-import { warnIfRetentionIgnored } from "./retention.ts";
 
 /** Protocol 0.5: CreateProducer carries the schema, and retention is part of the broker configuration. */
 export function plainDispatchDialect(options: InlineDialectOptions): Dialect {

@@ -1,13 +1,13 @@
 import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
+import { warnIfRetentionIgnored } from "../cluster/topics/retention.ts";
 import type { EventLog } from "../events.ts";
 import { now } from "../lib/time.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { AbortableCallOptions, Dialect } from "./dialect.ts";
 import { supportsExtendVisibility } from "./feature-probes.ts";
-import { warnIfRetentionIgnored } from "./retention.ts";
 
 export interface RegistryDialectOptions {
   brokers: BrokerClient;

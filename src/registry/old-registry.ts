@@ -5,10 +5,10 @@ import { type GetSchemaResponse, getLatestSchema, getSchema } from "../../gen/da
 import type { Cluster } from "../cluster/cluster.ts";
 import type { BrokerClient } from "../cluster/connections/broker-client.ts";
 import { directTarget } from "../cluster/connections/connection-pool.ts";
+import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { timeLimit } from "../lib/timeout.ts";
 import type { AbortableCallOptions } from "../protocol/dialect.ts";
-import { optionalTimeoutMs } from "../protocol/optional-query.ts";
 import { hasDefinition } from "../schema/schema.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";

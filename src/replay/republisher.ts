@@ -1,13 +1,13 @@
 // The only code that republishes dead letters. `replayDeadLetters` reads them from a subscription, and the admin API
 // from the log. Each provides its own connection, because they are documented to need different permissions.
 
+import type { Dispatch } from "../cluster/topics/dispatch.ts";
 import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
 import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
 import { hashModulo } from "../lib/hash.ts";
 import { memoize } from "../lib/memoize.ts";
 import { randomUuid } from "../lib/random-uuid.ts";
-import type { Dispatch } from "../protocol/dispatch.ts";
 import type { SchemaTag } from "../schema/encode.ts";
 import { recipientAttribute } from "../wire/replay-recipient.ts";
 import { createSchemaSelector, type SchemaQueries } from "./schema-selector.ts";

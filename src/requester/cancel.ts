@@ -5,12 +5,12 @@ import { type FeatureRequirement, queryOwner } from "../cluster/operations/admin
 import { findLayout } from "../cluster/operations/find-layout.ts";
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { brokerTopicNames } from "../cluster/topics/partition-layout.ts";
+import { recordCanceled } from "../consumer/jobs/canceled-tasks.ts";
 import type { ClientContext } from "../context.ts";
 import { DanubeError } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
 import { taskId } from "../producer/task-attributes.ts";
 import { runUnlessBlocked } from "../protocol/blocked-dispatcher.ts";
-import { recordCanceled } from "../protocol/canceled-tasks.ts";
 
 /** Options for `cancel`. */
 export interface CancelOptions {

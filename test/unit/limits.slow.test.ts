@@ -1,6 +1,7 @@
 import { expect, test, vi } from "vitest";
 import type { Cluster } from "../../src/cluster/cluster.ts";
 import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
+import { epochOf } from "../../src/cluster/topics/subscription-epochs.ts";
 import { HandledIds } from "../../src/consumer/deduplication/handled-ids.ts";
 import type { Delivery } from "../../src/consumer/delivery.ts";
 import type { Message } from "../../src/entries/main.ts";
@@ -9,7 +10,6 @@ import { createGrowthWatchers } from "../../src/producer/diagnostics/growth-watc
 import { SendStalls } from "../../src/producer/diagnostics/send-stalls.ts";
 import type { ResolvedProducerOptions } from "../../src/producer/options.ts";
 import { createSharedRoutes } from "../../src/producer/routing.ts";
-import { epochOf } from "../../src/protocol/subscription-epochs.ts";
 import { numberedTexts } from "../support/collect.ts";
 import { createFixture, texts, warningsOf } from "../support/fixture.ts";
 

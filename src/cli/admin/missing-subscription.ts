@@ -7,7 +7,7 @@ import { DanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { neverReloadsTopics } from "../../protocol/standalone-probe.ts";
 import { isLoaded, type SubscriptionState } from "../../protocol/subscription-probe.ts";
-import { isSingleConsumer, type SubscriptionType } from "../../protocol/subscription-type.ts";
+import { isSingleConsumer, type SubscriptionType } from "../../wire/subscription-type.ts";
 import { type CompanionValues, configuredAdmin, mixesFlagAndEnvironment } from "../companion-admin.ts";
 import type { ConnectionValues } from "../connection.ts";
 import { printError } from "../output.ts";

@@ -1,7 +1,7 @@
 import type { Admin, TopicDescription } from "../../admin/admin.ts";
+import type { Dispatch } from "../../cluster/topics/dispatch.ts";
 import { DanubeError } from "../../errors.ts";
 import type { ProducerSubscription } from "../../producer/options.ts";
-import type { Dispatch } from "../../protocol/dispatch.ts";
 import { withoutWitnesses } from "../../protocol/witness-name.ts";
 import { ignoreCodes } from "../../registry/errors.ts";
 import type { Schema } from "../../schema/schema.ts";

@@ -2,8 +2,8 @@
 // the consumers to be closed, so each close records where the broker should continue. After a move or a restart, it also
 // repeats acknowledged messages, but it starts with an unacknowledged one.
 
+import type { Epoch } from "../../cluster/topics/subscription-epochs.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
-import type { Epoch } from "../../protocol/subscription-epochs.ts";
 import { type AckProgress, type Delivery, type DeliverySource, offsetOf } from "../delivery.ts";
 
 type Names = Pick<DeliverySource, "topic" | "subscription">;

@@ -1,8 +1,8 @@
 import { delay } from "../../lib/timers.ts";
 import { TurnoverMap } from "../../lib/turnover-map.ts";
-import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { readRecipient } from "../../wire/replay-recipient.ts";
+import { isSingleConsumer } from "../../wire/subscription-type.ts";
 import type { AckProgress, Delivery, DeliverySource } from "../delivery.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import type { IsStillOpen } from "./confirmed-acks.ts";

@@ -2,9 +2,9 @@ import { explainConsumerStall } from "../../../gen/danube_admin/danube_admin_wir
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Condition } from "../../cluster/health/stall-monitor.ts";
 import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
+import { type BrokerDiagnosis, toDiagnosis } from "../../cluster/operations/topic-admin.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import { type BrokerDiagnosis, toDiagnosis } from "../../protocol/topic-admin.ts";
 import type { SubscribeOptions } from "../options.ts";
 import type { Explanation, SubscriptionStatus } from "../subscription.ts";
 

@@ -1,7 +1,7 @@
 import type { Condition, Level } from "../../cluster/health/stall-monitor.ts";
+import type { DispatchState } from "../../cluster/topics/dispatch.ts";
 import { now } from "../../lib/time.ts";
 import { briefErrorText, errorMessage } from "../../lib/user-callbacks.ts";
-import type { DispatchState } from "../../protocol/dispatch.ts";
 import type { DispatcherSnapshot } from "../dispatch/dispatcher.ts";
 import { isStopped } from "../dispatch/dispatcher-state.ts";
 import type { PartitionConsumer } from "../partition/interfaces.ts";

@@ -2,10 +2,10 @@ import type { ClientContext } from "../../context.ts";
 import { now } from "../../lib/time.ts";
 import { delay } from "../../lib/timers.ts";
 import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
-import { wasCanceledLocally } from "../../protocol/canceled-tasks.ts";
-import { extendLease } from "../../protocol/extend-visibility.ts";
 import { attribute } from "../../wire/attributes.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
+import { extendLease } from "../partition/extend-visibility.ts";
+import { wasCanceledLocally } from "./canceled-tasks.ts";
 import { continueIfExpired, isExpiredJob } from "./expired-jobs.ts";
 
 const pollIntervalMs = 2_000;

@@ -1,7 +1,7 @@
 import type { EventLog } from "../../events.ts";
-import { tasksOf, wasCanceledLocally } from "../../protocol/canceled-tasks.ts";
 import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, publicId } from "../delivery.ts";
+import { tasksOf, wasCanceledLocally } from "./canceled-tasks.ts";
 
 // Danube 0.17 or later drops every expired unacknowledged message when any task on the topic is canceled, and after a
 // topic move. No other consumer will receive a dropped message, so the running handler must be allowed to finish.

@@ -1,6 +1,6 @@
 import { now } from "../../lib/time.ts";
-import type { LeaseResult } from "../../protocol/extend-visibility.ts";
 import type { Delivery } from "../delivery.ts";
+import type { LeaseResult } from "./extend-visibility.ts";
 
 /**
  * Extends the ack timeout of messages that take a long time to process. When the timeout (30 s by default) expires, the

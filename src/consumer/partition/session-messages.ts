@@ -1,4 +1,4 @@
-import { isSingleConsumer } from "../../protocol/subscription-type.ts";
+import { isSingleConsumer } from "../../wire/subscription-type.ts";
 import { offsetOf } from "../delivery.ts";
 import { continueIfExpired } from "../jobs/expired-jobs.ts";
 import type { ConsumerStream } from "./consumer-stream.ts";

@@ -2,10 +2,10 @@ import { unsubscribe } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
+import { forgetSubscription } from "../../cluster/topics/subscription-epochs.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { sleep } from "../../lib/timers.ts";
-import { forgetSubscription } from "../../protocol/subscription-epochs.ts";
 
 export const deletionFeature: FeatureRequirement = {
   name: "deleting a subscription",

@@ -2,11 +2,11 @@ import { type Position, partitionedOffsetError, seek } from "../../admin/seek.ts
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type FeatureRequirement, isUnavailableFeature, queryOwner } from "../../cluster/operations/admin-query.ts";
+import { fetchSubscriptionRecord, hasStoredCursor } from "../../cluster/operations/topic-admin.ts";
+import { forgetSubscription } from "../../cluster/topics/subscription-epochs.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { queryDispatch } from "../../protocol/feature-probes.ts";
-import { forgetSubscription } from "../../protocol/subscription-epochs.ts";
-import { fetchSubscriptionRecord, hasStoredCursor } from "../../protocol/topic-admin.ts";
 import type { RpcInvoker } from "../../wire/rpc.ts";
 
 const apiHint = " or createProducer({ subscriptions })";

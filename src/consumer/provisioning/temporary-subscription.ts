@@ -1,8 +1,8 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { queryOwner } from "../../cluster/operations/admin-query.ts";
+import { fetchSubscriptionRecord } from "../../cluster/operations/topic-admin.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
-import { fetchSubscriptionRecord } from "../../protocol/topic-admin.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import { deleteSubscription, deletionFeature } from "./delete-subscription.ts";
 

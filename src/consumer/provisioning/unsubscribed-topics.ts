@@ -1,8 +1,8 @@
 import type { Cluster } from "../../cluster/cluster.ts";
+import { fetchSubscriptions } from "../../cluster/operations/subscription-queries.ts";
 import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
-import { fetchSubscriptions } from "../../protocol/subscription-queries.ts";
 
 /**
  * Tracks reliable topics that this client created and that have no subscription yet. Brokers accept messages for such a

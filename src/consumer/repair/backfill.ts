@@ -1,8 +1,8 @@
 import { RecentSet } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
-import { isSingleConsumer } from "../../protocol/subscription-type.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
+import { isSingleConsumer } from "../../wire/subscription-type.ts";
 import { type Delivery, offsetOf } from "../delivery.ts";
 import { DispatchDetector } from "../partition/dispatch-detector.ts";
 import { Ledger } from "../partition/ledger.ts";

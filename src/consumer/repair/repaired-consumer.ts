@@ -1,9 +1,9 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { awaitAdmin } from "../../cluster/operations/optional-query.ts";
 import { noLongerNeeded } from "../../lib/abort.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import { awaitAdmin } from "../../protocol/optional-query.ts";
-import { isSingleConsumer } from "../../protocol/subscription-type.ts";
+import { isSingleConsumer } from "../../wire/subscription-type.ts";
 import type { Delivery } from "../delivery.ts";
 import { FailoverReporter } from "../partition/failover-reporter.ts";
 import {

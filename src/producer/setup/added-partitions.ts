@@ -1,14 +1,14 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
+import { awaitAdmin, optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
+import { withoutWitnesses } from "../../protocol/witness-name.ts";
 import {
   copySubscriptions,
   type ListedPartition,
   listPartitions,
   type WithOwner,
-} from "../../protocol/copy-subscriptions.ts";
-import { awaitAdmin, optionalTimeoutMs } from "../../protocol/optional-query.ts";
-import { withoutWitnesses } from "../../protocol/witness-name.ts";
+} from "../../provisioning/copy-subscriptions.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { TopicProducers } from "./partition-set.ts";
 

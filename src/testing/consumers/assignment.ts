@@ -1,6 +1,6 @@
 import { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
 import { hashModulo } from "../../lib/hash.ts";
-import { createKeyMatcher } from "../../protocol/key-filters.ts";
+import { createKeyMatcher } from "../../wire/key-filters.ts";
 import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
 

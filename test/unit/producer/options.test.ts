@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
+import { reliable } from "../../../src/cluster/topics/dispatch.ts";
 import {
   checkSendOptions,
   type ProducerOptions,
   resolveProducerOptions,
   type SendOptions,
 } from "../../../src/producer/options.ts";
-import { reliable } from "../../../src/protocol/dispatch.ts";
 import { defaultSchema, text } from "../../../src/schema/primitives.ts";
 import { thrown } from "../../support/outcomes.ts";
 

@@ -5,10 +5,10 @@ import { ProducerRequestSchema as Current } from "../../../gen/danube/danube_api
 import { createProducer } from "../../../gen/danube/danube_api_wire.ts";
 import { ProducerRequestSchema as V04 } from "../../../gen/danube_0_4/danube_api_pb.ts";
 import { ProducerRequestSchema as V05 } from "../../../gen/danube_0_5/danube_api_pb.ts";
+import { reliable } from "../../../src/cluster/topics/dispatch.ts";
 import type { WarningEvent } from "../../../src/events.ts";
 import { createProducerCall } from "../../../src/producer/setup/create-call.ts";
 import type { ProducerSettings } from "../../../src/protocol/dialect.ts";
-import { reliable } from "../../../src/protocol/dispatch.ts";
 import { createRegistryClient } from "../../../src/registry/registry-client.ts";
 import { json } from "../../../src/schema/json/json.ts";
 import { bytes, defaultSchema, double, int64, text } from "../../../src/schema/primitives.ts";

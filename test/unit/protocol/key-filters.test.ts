@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createKeyMatcher } from "../../../src/protocol/key-filters.ts";
+import { createKeyMatcher } from "../../../src/wire/key-filters.ts";
 
 test.each([
   ["**", "", true],

@@ -1,6 +1,6 @@
-import { isSingleConsumer } from "../../../protocol/subscription-type.ts";
 import { unloadCaution } from "../../../protocol/unload-advice.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
+import { isSingleConsumer } from "../../../wire/subscription-type.ts";
 import { offsetOf } from "../../delivery.ts";
 import type { SessionView, Suspicion } from "../interfaces.ts";
 import type { Workaround } from "./workaround.ts";

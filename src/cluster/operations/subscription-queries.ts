@@ -1,10 +1,10 @@
-import { explainConsumerStall, listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
-import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
-import type { Target } from "../cluster/connections/connection-pool.ts";
-import { checkLoaded } from "../cluster/operations/log-queries.ts";
-import { isStatusFailure } from "../transport/call-failure.ts";
-import * as Code from "../wire/code.ts";
-import type { RpcInvoker } from "../wire/rpc.ts";
+import { explainConsumerStall, listSubscriptions } from "../../../gen/danube_admin/danube_admin_wire.ts";
+import { isStatusFailure } from "../../transport/call-failure.ts";
+import * as Code from "../../wire/code.ts";
+import type { RpcInvoker } from "../../wire/rpc.ts";
+import type { BrokerClient, CallOptions } from "../connections/broker-client.ts";
+import type { Target } from "../connections/connection-pool.ts";
+import { checkLoaded } from "./log-queries.ts";
 import { fetchStoredRange, type StoredRange } from "./stored-log.ts";
 import { hasConsumers, toDiagnosis } from "./topic-admin.ts";
 

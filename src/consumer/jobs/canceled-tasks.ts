@@ -1,6 +1,6 @@
-import { RecentSet } from "../lib/bounded-collections.ts";
-import { attribute } from "../wire/attributes.ts";
-import type { DeliveredMessage } from "../wire/delivered-message.ts";
+import { RecentSet } from "../../lib/bounded-collections.ts";
+import { attribute } from "../../wire/attributes.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
 /** Tasks recently canceled by this process. The set holds as many tasks as a broker remembers. */
 const canceledTasks = /* @__PURE__ */ new RecentSet<string>(10_000);

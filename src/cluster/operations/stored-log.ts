@@ -2,10 +2,10 @@
 // with object storage, and respond as if there were no message. Every read in this module is therefore checked and
 // retried.
 
-import { getTopicTimeRange, type PeekedMessage, peekMessages } from "../../gen/danube_admin/danube_admin_wire.ts";
-import { DanubeError } from "../errors.ts";
-import { sleep } from "../lib/timers.ts";
-import type { RpcInvoker } from "../wire/rpc.ts";
+import { getTopicTimeRange, type PeekedMessage, peekMessages } from "../../../gen/danube_admin/danube_admin_wire.ts";
+import { DanubeError } from "../../errors.ts";
+import { sleep } from "../../lib/timers.ts";
+import type { RpcInvoker } from "../../wire/rpc.ts";
 
 const maxAttempts = 4;
 const retryDelayMs = 100;

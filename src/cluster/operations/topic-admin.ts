@@ -3,8 +3,8 @@ import {
   explainConsumerStall,
   getSubscriptionFailurePolicy,
   listSubscriptions,
-} from "../../gen/danube_admin/danube_admin_wire.ts";
-import type { RpcInvoker } from "../wire/rpc.ts";
+} from "../../../gen/danube_admin/danube_admin_wire.ts";
+import type { RpcInvoker } from "../../wire/rpc.ts";
 import { fetchStoredRange } from "./stored-log.ts";
 
 // Interprets responses of the admin API, which Danube 0.17 and later serve on the client port.

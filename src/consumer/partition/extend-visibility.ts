@@ -1,9 +1,9 @@
-import { extendVisibility } from "../../gen/danube/danube_api_wire.ts";
-import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
-import type { Target } from "../cluster/connections/connection-pool.ts";
-import { isStatusFailure } from "../transport/call-failure.ts";
-import * as Code from "../wire/code.ts";
-import type { DeliveredMessage } from "../wire/delivered-message.ts";
+import { extendVisibility } from "../../../gen/danube/danube_api_wire.ts";
+import type { BrokerClient, CallOptions } from "../../cluster/connections/broker-client.ts";
+import type { Target } from "../../cluster/connections/connection-pool.ts";
+import { isStatusFailure } from "../../transport/call-failure.ts";
+import * as Code from "../../wire/code.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 
 /** The result of a lease extension. `"gone"` means that the message is no longer pending on the broker. */
 export type LeaseResult = "extended" | "gone" | "unsupported";

@@ -1,9 +1,9 @@
 // The process remembers handled messages and checkpoints by topic and subscription name. Deleting a subscription or
 // moving its cursor starts a new epoch. State from earlier epochs no longer applies and is eventually evicted.
 
-import { withoutPartition } from "../cluster/names/topic-name.ts";
-import { setBounded } from "../lib/bounded-collections.ts";
-import { now } from "../lib/time.ts";
+import { setBounded } from "../../lib/bounded-collections.ts";
+import { now } from "../../lib/time.ts";
+import { withoutPartition } from "../names/topic-name.ts";
 
 /** One period of a subscription. It is an object, so that state in a `WeakMap` is evicted together with it. */
 export interface Epoch {

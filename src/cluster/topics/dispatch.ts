@@ -1,4 +1,4 @@
-import { checkInteger, checkOneOf, checkOptions } from "../lib/check.ts";
+import { checkInteger, checkOneOf, checkOptions } from "../../lib/check.ts";
 import { defaultRetention } from "./retention.ts";
 
 /**

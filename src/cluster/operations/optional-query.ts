@@ -1,6 +1,6 @@
-import { DanubeError } from "../errors.ts";
-import { unlessAborted } from "../lib/abort.ts";
-import { timeLimit } from "../lib/timeout.ts";
+import { DanubeError } from "../../errors.ts";
+import { unlessAborted } from "../../lib/abort.ts";
+import { timeLimit } from "../../lib/timeout.ts";
 
 // An optional query is one that its caller can do without. It gets one short attempt.
 

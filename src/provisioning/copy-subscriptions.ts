@@ -4,10 +4,10 @@ import {
   seekSubscription,
   setSubscriptionFailurePolicy,
 } from "../../gen/danube_admin/danube_admin_wire.ts";
+import { awaitOptional } from "../cluster/operations/optional-query.ts";
+import { fetchStoredRange } from "../cluster/operations/stored-log.ts";
+import { withoutWitnesses } from "../protocol/witness-name.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
-import { awaitOptional } from "./optional-query.ts";
-import { fetchStoredRange } from "./stored-log.ts";
-import { withoutWitnesses } from "./witness-name.ts";
 
 // Extends the subscriptions of a reliable topic to added partitions. Requires Danube 0.17 or later.
 

@@ -1,5 +1,5 @@
-import type { EventLog } from "../events.ts";
-import type { Retention } from "./dialect.ts";
+import type { EventLog } from "../../events.ts";
+import type { Retention } from "../../protocol/dialect.ts";
 
 /** The default retention settings, which are sent to Danube 0.4 brokers. `reliable()` without options returns them. */
 export const defaultRetention: Retention & { readonly type: "reliable" } = /* @__PURE__ */ Object.freeze({
