@@ -6,7 +6,6 @@ import { sleep } from "../lib/timers.ts";
 import type { DispatcherCall } from "../protocol/blocked-dispatcher.ts";
 import { supportsExtendVisibility } from "../protocol/feature-probes.ts";
 import { isQueueStuck, isTopicLocked, noSubscription, probeSubscription } from "../protocol/subscription-probe.ts";
-import { withoutWitnesses } from "../protocol/witness-name.ts";
 import type { TopicSummary } from "./admin.ts";
 import type { AdminCalls, ClientApi } from "./calls.ts";
 import { listSubscriptionNames } from "./find-topics.ts";
@@ -72,7 +71,7 @@ async function canWatch(api: ClientApi, call: DispatcherCall): Promise<boolean> 
 }
 
 async function isBlocked(calls: AdminCalls, call: DispatcherCall): Promise<boolean> {
-  const [subscription, ...others] = withoutWitnesses(await listSubscriptionNames(calls, [call]));
+  const [subscription, ...others] = await listSubscriptionNames(calls, [call]);
   return (
     subscription !== undefined &&
     others.length === 0 &&

@@ -6,7 +6,6 @@ import { shellCommand } from "../lib/shell-command.ts";
 import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { withoutWitnesses } from "../protocol/witness-name.ts";
 import { copySubscriptions, listPartitions, type WithOwner } from "../provisioning/copy-subscriptions.ts";
 import type { TopicGrowth, TopicSummary } from "./admin.ts";
 import { isLegacyBroker } from "./broker-version.ts";
@@ -36,7 +35,7 @@ export async function checkExtendable(
   topic: string,
   existing: readonly TopicSummary[],
 ): Promise<void> {
-  const subscriptions = withoutWitnesses(await listSubscriptionNames(calls, existing));
+  const subscriptions = await listSubscriptionNames(calls, existing);
   if (subscriptions.length > 0 && (await isLegacyBroker(calls, topic))) {
     const problem = `${topic} was not grown, because this broker cannot extend its subscriptions (${subscriptions.join(", ")}), which would miss the messages of the new partitions`;
     const fix = `set "grow", and run \`${createCommand(topic)}\` for each before you publish`;
@@ -61,7 +60,7 @@ export async function copyToAddedPartitions(
   let subscriptions: string[] | undefined;
   try {
     const existing = names.filter((name) => !added.has(name)).map((name) => ({ topic: name }));
-    subscriptions = withoutWitnesses(await listSubscriptionNames(calls, existing));
+    subscriptions = await listSubscriptionNames(calls, existing);
     if (subscriptions.length === 0) {
       return [];
     }

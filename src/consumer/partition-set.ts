@@ -13,6 +13,7 @@ import { sleep } from "../lib/timers.ts";
 import type { ProducerOptions } from "../producer/options.ts";
 import { createWithIntent } from "../producer/setup/intents.ts";
 import { prefetchOwners } from "../producer/setup/prefetch.ts";
+import type { AckTimeouts } from "./ack-timeouts.ts";
 import { deadLetterSubscription } from "./dead-letters/letter-topic.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { Outage } from "./outage.ts";
@@ -48,6 +49,7 @@ interface PartitionSetHost {
   readonly context: { cluster: Cluster; createTopic(options: ProducerOptions): Promise<void>; lock: KeyedLock };
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
+  readonly ackTimeouts: AckTimeouts | undefined;
   readonly dispatch: DispatchState;
   createConsumer(partition: number | undefined): PartitionConsumer;
 }
@@ -156,15 +158,16 @@ export class PartitionSet {
   }
 
   async #open(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
-    const { context, options, temporary } = this.#host;
+    const { context, options, temporary, ackTimeouts } = this.#host;
     const { topic } = consumer.status();
     await temporary?.claim(topic, signal);
     await setStartPosition(context.cluster, options, topic, signal);
+    await ackTimeouts?.load(topic, signal);
     await consumer.open(signal);
   }
 
   async #openAdded(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
-    const { context, options, temporary } = this.#host;
+    const { context, options, temporary, ackTimeouts } = this.#host;
     const { topic } = consumer.status();
     const onFailure = (error: DanubeError) => {
       this.#openFailures ??= new Map();
@@ -172,6 +175,7 @@ export class PartitionSet {
     };
     try {
       await startAtBeginning(context.cluster, options.subscription, topic, signal, onFailure);
+      await ackTimeouts?.load(topic, signal);
       await consumer.open(signal);
     } catch (error) {
       onFailure(error as DanubeError);

@@ -32,8 +32,7 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: (ConnectOptions & TelemetryOptions) | string | readonly string[]): Danube {
-  const loadRepairs = () => import("../consumer/repair/repaired-consumer.ts");
-  const build = fullBuild(nodeTransports, { loadRepairs, warnsOfUnsubscribedTopics: !isWorkerd });
+  const build = fullBuild(nodeTransports, { warnsOfUnsubscribedTopics: !isWorkerd });
   return connectOnHost(
     options,
     isWorkerd ? build : { ...build, createGateProvider: createGateProvider.bind(undefined, dial) },

@@ -44,7 +44,6 @@ export type {
   DisconnectedEvent,
   DeadLetteredEvent,
   HandlerFailedEvent,
-  SubscriptionRepairedEvent,
   OwnerFoundEvent,
   OwnerLostEvent,
   ProtocolFoundEvent,

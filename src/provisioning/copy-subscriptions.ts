@@ -6,7 +6,6 @@ import {
 } from "../../gen/danube_admin/danube_admin_wire.ts";
 import { awaitOptional } from "../cluster/operations/optional-query.ts";
 import { fetchStoredRange } from "../cluster/operations/stored-log.ts";
-import { withoutWitnesses } from "../protocol/witness-name.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
 
 // Extends the subscriptions of a reliable topic to added partitions. Requires Danube 0.17 or later.
@@ -34,7 +33,7 @@ export function listPartitions(
         ({ end }) => end === 0,
         () => false,
       );
-    const subscriptions = withoutWitnesses((await query(listSubscriptions, { name })).subscriptions);
+    const { subscriptions } = await query(listSubscriptions, { name });
     return { name, subscriptions, isNew: added.has(name) || subscriptions.length === 0 || (await isEmpty()) };
   }
   return Promise.all(names.map((name) => withOwner(name, (query) => list(query, name))));

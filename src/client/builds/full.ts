@@ -9,7 +9,7 @@ import { createHealth } from "../health.ts";
 import type { Build } from "./build.ts";
 
 /** Features that only the entry point for Node, Deno and Bun includes. */
-type ServerFeatures = Pick<ConsumersOptions, "loadRepairs" | "warnsOfUnsubscribedTopics">;
+type ServerFeatures = Pick<ConsumersOptions, "warnsOfUnsubscribedTopics">;
 
 /** Returns the full-featured build for the given transports. */
 export function fullBuild(transports: TransportTable, serverFeatures: ServerFeatures = {}): Build {

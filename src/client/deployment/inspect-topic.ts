@@ -2,7 +2,6 @@ import type { Admin, TopicDescription } from "../../admin/admin.ts";
 import type { Dispatch } from "../../cluster/topics/dispatch.ts";
 import { DanubeError } from "../../errors.ts";
 import type { ProducerSubscription } from "../../producer/options.ts";
-import { withoutWitnesses } from "../../protocol/witness-name.ts";
 import { ignoreCodes } from "../../registry/errors.ts";
 import type { Schema } from "../../schema/schema.ts";
 import type { Danube } from "../danube.ts";
@@ -54,7 +53,7 @@ export async function inspectTopic({ danube, admin }: DeploymentClients, plan: D
   }
 
   const isListed = (name: string) => subscriptions.some((listed) => listed.name === name);
-  const unlisted = withoutWitnesses(description.subscriptions).filter((name) => !isListed(name));
+  const unlisted = description.subscriptions.filter((name) => !isListed(name));
   if (partitions < planned && dispatch === "reliable" && unlisted.length > 0 && !(await canExtend(admin, topic))) {
     const problem = `cannot add partitions to ${topic}, because ${unlisted.join(", ")} would miss their messages`;
     throw new DanubeError("TOPIC_CONFLICT", `${problem}; list each subscription in the definition, or delete it`);

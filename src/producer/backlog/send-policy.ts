@@ -2,7 +2,6 @@
 
 import { BacklogEstimate, brokerLimit, gaugeDelayMs, mayBeFilter } from "../../backlog/estimate.ts";
 import type { SubscriptionSample } from "../../backlog/metrics-page.ts";
-import { witnessedSubscriptionOf } from "../../protocol/witness-name.ts";
 import { type GateState, type Grant, idleGrant } from "./grant.ts";
 import type { Reading } from "./metrics-source.ts";
 import { SubscriptionRoster } from "./subscription-roster.ts";
@@ -211,5 +210,5 @@ function allowWholeLimit(watched: Watched): void {
 
 /** The temporary subscriptions of `danube consume` and of automatic repair only watch the topic. */
 function isOnlooker(name: string): boolean {
-  return name.startsWith("danube-consume-") || witnessedSubscriptionOf(name) !== undefined;
+  return name.startsWith("danube-consume-");
 }

@@ -2,7 +2,6 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { awaitAdmin, optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
-import { withoutWitnesses } from "../../protocol/witness-name.ts";
 import {
   copySubscriptions,
   type ListedPartition,
@@ -111,5 +110,5 @@ async function tryListSubscriptions(
   const listed =
     admin && (await awaitAdmin(admin, admin.subscriptions.list(topic), createTimeoutMs, signal).catch(() => undefined));
   signal.throwIfAborted();
-  return listed && withoutWitnesses(listed);
+  return listed;
 }

@@ -1,6 +1,5 @@
 import { describe, expect } from "vitest";
 import type { Admin } from "../../../src/entries/admin.ts";
-import { newWitnessName } from "../../../src/protocol/witness-name.ts";
 import { Internal } from "../../../src/wire/code.ts";
 import { connectGrpc, denied, type Fixture, failure, ownerOf, setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -110,12 +109,6 @@ describe("a blocked partition", () => {
     for (let attempt = 0; attempt < 10; attempt++) {
       await expect(admin.brokers.unload("1")).rejects.toMatchObject(refusal);
     }
-  });
-
-  scenario("is found beside the witness of an automatic repair", async (sim) => {
-    const { admin } = await startBlocked(sim);
-    await admin.subscriptions.setFailurePolicy(topic, newWitnessName("billing"), {});
-    await expect(admin.brokers.unload("1")).rejects.toMatchObject(refusal);
   });
 
   scenario("is found over a slow link", async (sim) => {

@@ -31,19 +31,6 @@ scenario("topics.create adds no partition that the subscriptions would lack", as
   expect(await grow(2)).toBe(false);
 });
 
-scenario("growing a topic warns of no witness", async (sim) => {
-  const { app, danube, admin } = await setUp(sim, { generation: "0.15", brokers: 3 });
-  const options = { topic, dispatch: "reliable", admin, subscriptions: [{ name: "billing" }] } as const;
-  await danube.createProducer({ ...options, partitions: 2 });
-  await danube.subscribe({ topic, subscription: "billing", admin });
-  await sim.sleep(3_000);
-  expect(await admin.subscriptions.list(topic)).toContainEqual(expect.stringContaining("witness"));
-  await admin.topics.create(topic, { dispatch: "reliable", partitions: 3, grow: true });
-  await danube.createProducer({ ...options, partitions: 4, grow: true });
-  expect(app.output).toEqual([expect.stringContaining("subscription billing to")]);
-  expect(app.warnings()).toEqual([]);
-});
-
 scenario.each(["function", "Worker"])("a new %s keeps to its partitions after a growth", async (sim, host) => {
   const { cluster, app, danube, admin } = await setUp(sim);
   await admin.topics.create(topic, { dispatch: "reliable", partitions: 5 });

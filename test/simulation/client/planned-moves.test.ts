@@ -216,17 +216,3 @@ scenario("a consumer notices a move during the checks that precede its Subscribe
   await Promise.all([danube.subscribe(options), sim.until(() => cluster.calls("Nack") > nacks).then(move)]);
   await expectOneOwner();
 });
-
-scenario.slow.each([20, 300, 1_000])("a repair moves a topic that drains for %i ms", async (sim, drainMs) => {
-  const { cluster, app, danube, expectOneOwner } = await start(sim, { faults: ["lag-is-lost"] });
-  cluster.setDrainMs(drainMs);
-  const admin = app.connectAdmin();
-  const options = { topic, subscription: "billing", type: "exclusive", admin, sharedStorage: true } as const;
-  const orders = await danube.subscribe(options);
-  for (let i = 0; i < 400; i++) {
-    await cluster.publish(topic, String(i));
-  }
-  void orders.run(() => {});
-  await sim.until(() => app.events.some(({ type }) => type === "subscription-repaired"));
-  await expectOneOwner();
-});
