@@ -1,16 +1,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { faultyVersions } from "../src/testing/state/broker-faults.ts";
-import type { BrokerGeneration } from "../src/testing/versions/generations.ts";
 import { environment } from "./run.ts";
 import { executableOf } from "./runtimes.ts";
 
 export interface BrokerProcessOptions {
   /** Default 1. */
   brokers?: number | undefined;
-  /** Default `"0.23"`. */
-  generation?: BrokerGeneration | undefined;
   /** The proxy that the brokers advertise to clients. */
   connectUrl?: string | undefined;
   /** Whether to emulate the known bugs of real brokers. */
@@ -24,13 +20,13 @@ export interface BrokerProcess extends AsyncDisposable {
 
 /** Starts the embedded broker in a separate Node process, with the built CLI. */
 export async function startBrokerProcess(options: BrokerProcessOptions = {}): Promise<BrokerProcess> {
-  const { brokers = 1, generation = "0.23", connectUrl, isFaulty = false } = options;
-  const args = ["broker", "--port", "0", "--brokers", String(brokers), "--generation", generation, "--json"];
+  const { brokers = 1, connectUrl, isFaulty = false } = options;
+  const args = ["broker", "--port", "0", "--brokers", String(brokers), "--json"];
   if (connectUrl !== undefined) {
     args.push("--connect-url", connectUrl);
   }
   if (isFaulty) {
-    args.push("--faults", faultyVersions.find((version) => version === generation) ?? "0.15.1");
+    args.push("--faults", "0.23");
   }
   const child = spawn(executableOf("node"), ["dist/src/cli/main.js", ...args], {
     env: environment(),

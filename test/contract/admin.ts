@@ -271,6 +271,5 @@ const cases: Case[] = [
 /** The admin client, and the behaviour of the admin API that it depends on. */
 export const adminCases: Case[] = cases.map((testCase) => ({
   ...testCase,
-  needs: ["adminRedirects"],
   needsAdmin: true,
 }));

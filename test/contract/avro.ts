@@ -1,15 +1,7 @@
 import { avro } from "@danube-messaging/client/avro";
 import { codeOf, equal } from "./assert.ts";
 import type { Case } from "./fixture.ts";
-import {
-  accepted,
-  checkedProducer,
-  createRawProducer,
-  expectRejected,
-  failure,
-  registeredAs,
-  roundTrip,
-} from "./schema-checks.ts";
+import { accepted, checkedProducer, expectRejected, failure, registeredAs, roundTrip } from "./schema-checks.ts";
 import { raw, recordOf, recordWarnings } from "./support.ts";
 
 const row = recordOf({ name: "id", type: "int" }, { name: "note", type: "string", default: "" });
@@ -56,7 +48,6 @@ export const avroCases: Case[] = [
   },
   {
     name: "a consumer with a JSON encoding reads Avro datums, containers and JSON from one topic",
-    needs: ["registry"],
     async run(context) {
       const { decode, decodeWith } = avro<object>(context.subject(), { schema: row, encoding: "json" });
       const schema = { ...raw(context.subject(), "avro", row), decode, decodeWith };
@@ -98,7 +89,6 @@ export const avroCases: Case[] = [
   },
   {
     name: "Avro longs, unions, timestamps and decimals pass the broker's payload validation",
-    needs: ["topicSchemaConfig"],
     async run(context) {
       const schema = recordOf(
         { name: "long", type: "long" },
@@ -117,14 +107,12 @@ export const avroCases: Case[] = [
   },
   {
     name: "tags Avro messages with the schema version",
-    needs: ["registry"],
     async run(context) {
       await registeredAs(context.connect(), context, avro(context.subject(), { schema: row }), "avro", value);
     },
   },
   {
     name: "an Avro producer rejects an unregistered definition with SCHEMA_MISMATCH",
-    needs: ["registry"],
     async run({ connect, topic, subject }) {
       const warnings: string[] = [];
       const danube = connect({ onEvent: recordWarnings(warnings) });
@@ -141,7 +129,6 @@ export const avroCases: Case[] = [
   },
   {
     name: "payload validation accepts Avro datums and rejects containers and JSON",
-    needs: ["topicSchemaConfig"],
     async run(context) {
       const danube = context.connect();
       const rows = (label: string) => raw(context.subject(label), "avro", row);
@@ -154,16 +141,10 @@ export const avroCases: Case[] = [
   },
   {
     name: 'the "enforce" policy accepts an Avro datum if payload validation is off',
-    needs: ["topicSchemaConfig"],
     async run(context) {
       const schema = avro(context.subject(), { schema: row });
       const { send } = await checkedProducer(context.connect(), context, "marked", schema, { policy: "enforce" });
       await send(value);
     },
-  },
-  {
-    name: "falls back to a bytes schema for Avro if the broker has no schema registry",
-    needs: ["inlineSchema"],
-    run: (context) => createRawProducer(context, avro(context.subject(), { schema: row })),
   },
 ];

@@ -14,7 +14,7 @@ const proxies: Readonly<Record<NonNullable<Parameters["proxy"]>, StartProxy>> = 
 };
 
 /** Starts a run's embedded brokers and proxy until the test file ends. A run without `brokers` uses real brokers. */
-export async function useBrokers({ generation, brokers, proxy, transport }: Parameters): Promise<Fixture> {
+export async function useBrokers({ brokers, proxy, transport }: Parameters): Promise<Fixture> {
   const common: Pick<Fixture, "refusing" | "transport"> = {
     refusing: [`127.0.0.1:${await refusingPort()}`, `127.0.0.1:${await refusingPort()}`],
     transport: transport ?? "auto",
@@ -26,7 +26,7 @@ export async function useBrokers({ generation, brokers, proxy, transport }: Para
   const proxyPort = await freePort();
   const connectUrl = proxy && `http://127.0.0.1:${proxyPort}`;
   // Clusters emulate the known bugs of real brokers and single brokers do not, so the cases cover both.
-  const embedded = await startBrokerProcess({ generation, brokers, connectUrl, isFaulty: brokers !== 1 });
+  const embedded = await startBrokerProcess({ brokers, connectUrl, isFaulty: brokers !== 1 });
   const { urls: brokerUrls, adminUrl } = embedded;
   if (proxy) {
     const program = await proxies[proxy](proxyPort, brokerUrls).catch(async (error) => {

@@ -4,7 +4,6 @@ import { codecCases } from "./codecs.ts";
 import { compatibilityCases } from "./compatibility.ts";
 import { dispatchCases } from "./dispatch.ts";
 import type { Case } from "./fixture.ts";
-import { inlineSchemaCases } from "./inline-schema.ts";
 import { keyCases } from "./keys.ts";
 import { lifecycleCases } from "./lifecycle.ts";
 import { nameCases } from "./names.ts";
@@ -19,7 +18,7 @@ import { schemaVersionCases } from "./schema-versions.ts";
 import { schemaCases } from "./schemas.ts";
 import { topicSchemaCases } from "./topic-schemas.ts";
 
-/** The publishing and schema cases. Each must pass on every runtime, and on every broker with the features it needs. */
+/** The publishing and schema cases. Each must pass on every runtime. */
 export const cases: readonly Case[] = [
   ...clusterCases,
   ...nameCases,
@@ -33,7 +32,6 @@ export const cases: readonly Case[] = [
   ...codecCases,
   ...avroCases,
   ...schemaOfTopicCases,
-  ...inlineSchemaCases,
   ...schemaCases,
   ...schemaVersionCases,
   ...schemaPolicyCases,

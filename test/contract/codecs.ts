@@ -24,7 +24,6 @@ export const codecCases: Case[] = [
   },
   {
     name: "int64() round-trips the full 64-bit range",
-    needs: ["registry"],
     async run(context) {
       const numbers = [0, -1, 2n ** 63n - 1n, -(2n ** 63n), Number.MAX_SAFE_INTEGER];
       equal(await roundTrip(context, int64(context.subject("count")), numbers), numbers.map(BigInt));

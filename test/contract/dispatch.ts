@@ -86,7 +86,6 @@ export const dispatchCases: Case[] = [
   },
   {
     name: "rejects a dispatch mode that differs from the topic's mode with DISPATCH_MISMATCH",
-    needs: ["dispatchCompared"],
     async run({ connect, topic }) {
       const danube = connect();
       for (const [dispatch, other] of [
@@ -130,15 +129,9 @@ export const dispatchCases: Case[] = [
   },
   {
     name: "warns with RETENTION_IGNORED if the broker ignores the retention options",
-    needs: ["brokerRetention"],
     async run(context) {
       equal(await warningsOf(context, options.map(reliable)), ["RETENTION_IGNORED"]);
       equal(await warningsOf(context, [reliable(), "reliable", reliable({})]), []);
     },
-  },
-  {
-    name: "does not warn about retention options if the broker supports them",
-    needs: ["reliableOptions"],
-    run: async (context) => equal(await warningsOf(context, [...options.map(reliable), "reliable"]), []),
   },
 ];

@@ -4,7 +4,6 @@ import type { Admin, connectAdmin } from "@danube-messaging/client/admin";
 import type { Telemetry } from "@danube-messaging/client/otel";
 import type { openReader, Reader } from "@danube-messaging/client/testing";
 import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
-import { type Feature, hasFeature, type Version } from "../../src/testing/versions/features.ts";
 import { type Connection, createConnection } from "../support/grpc-consumers.ts";
 import { sleep } from "../support/sleep.ts";
 import { findOwners, type OpenTransport, waitForOwner } from "./lookups.ts";
@@ -38,9 +37,7 @@ export interface CaseContext extends Fixture {
   connect(options?: Partial<ConnectOptions>): Danube;
   /** Omits the attribute that telemetry adds, if this run has telemetry. */
   untraced(attributes: Readonly<Record<string, string>> | undefined): Record<string, string> | undefined;
-  /**
-   * Returns a topic name that is unique to this case. Two names are prefixes of each other only if their labels are.
-   */
+  /** Returns a topic name that is unique to this case. */
   topic(label?: string): string;
   /** Returns a schema subject that is unique to this case. */
   subject(label?: string): string;
@@ -63,8 +60,6 @@ export interface CaseContext extends Fixture {
 /** One behaviour that users rely on. `run` throws if it is violated. */
 export interface Case {
   name: string;
-  /** The required broker features. Default: none. A case never checks the broker version itself. */
-  needs?: readonly Feature[];
   /** The case subscribes, although it is listed among the publishing cases. */
   subscribes?: true;
   /** The case uses the admin API. */
@@ -72,16 +67,6 @@ export interface Case {
   /** The case requires the client to know every broker, which is not possible behind a proxy. */
   knowsBrokers?: true;
   run(context: CaseContext): Promise<void>;
-}
-
-/** Returns the cases whose required features `version` supports. */
-export function casesFor(cases: readonly Case[], version: Version): Case[] {
-  return cases.filter(({ needs = [] }) => needs.every((feature) => hasFeature(version, feature)));
-}
-
-/** Adds required features to each case. */
-export function withRequiredFeatures(features: readonly Feature[], cases: readonly Case[]): Case[] {
-  return cases.map((testCase) => ({ ...testCase, needs: [...features, ...(testCase.needs ?? [])] }));
 }
 
 /** Runs a case, and then closes everything that it opened. */
@@ -95,9 +80,7 @@ export async function runCase({ run }: Case, fixture: Fixture, instruments: Inst
   const readers: Reader[] = [];
   const connections: Pick<Connection, "cut">[] = [];
   const read = async (topic: string, subscription = "reader") => {
-    // A reader must open within one attempt's timeout. Among similar names, its search for the owner can take as long
-    // as a producer's, so it gets the default of `createTimeoutMs`.
-    const options = { brokers: fixture.urls, transport: fixture.transport, attemptTimeoutMs: 60_000, onEvent() {} };
+    const options = { brokers: fixture.urls, transport: fixture.transport, onEvent() {} };
     const reader = await openReader(options, topic, { subscription });
     readers.push(reader);
     return reader;

@@ -42,7 +42,6 @@ export const keyCases: Case[] = [
   },
   {
     name: "delivers the message key to consumers, with or without partitions",
-    needs: ["routingKey"],
     async run({ connect, topic, read, readPartitions }) {
       const danube = connect();
       const plainProducer = await danube.createProducer({ topic: topic("plain"), dispatch: "reliable" });

@@ -122,7 +122,6 @@ export const nameCases: Case[] = [
   {
     name: "supports topic names with dots and multiple path segments",
     subscribes: true,
-    needs: ["topicPaths"],
     async run({ connect, topic, subscription, read, readPartitions }) {
       const danube = connect();
       const plainTopic = `${topic("plant")}/sensors.v2/temp.c`;
@@ -147,7 +146,6 @@ export const nameCases: Case[] = [
   },
   {
     name: "keeps two topics separate when one name contains the other",
-    needs: ["topicPaths"],
     knowsBrokers: true,
     async run(context) {
       const inner = context.topic("inner");
@@ -158,14 +156,12 @@ export const nameCases: Case[] = [
   },
   {
     name: "creates a topic whose name is a prefix of an existing topic's name",
-    needs: ["exactNames"],
     run: (context) =>
       checkFamily(context, ["spare-part-orders", "spare-part-0-dlq", "spare-part", "spare"].map(context.topic)),
   },
   ...[undefined, 2].map(
     (partitions): Case => ({
       name: `creates, uses and deletes ${partitions ? "partitioned" : "plain"} topics with "-part-" or non-ASCII letters in their names`,
-      needs: ["exactNames"],
       needsAdmin: true,
       async run(context) {
         const [danube, admin] = [context.connect(), context.admin()];
@@ -188,7 +184,6 @@ export const nameCases: Case[] = [
   {
     name: "treats every spelling of a topic name as one topic",
     subscribes: true,
-    needs: ["exactNames"],
     async run({ connect, topic: topicOf }) {
       const danube = connect();
       const topic = topicOf("spelling");
@@ -211,7 +206,6 @@ export const nameCases: Case[] = [
   },
   {
     name: "accepts short topic names in the admin API and the registry",
-    needs: ["exactNames"],
     needsAdmin: true,
     async run(context) {
       const [{ schemas }, { topics, subscriptions }] = [context.connect(), context.admin()];
@@ -248,7 +242,6 @@ export const nameCases: Case[] = [
   },
   {
     name: "creates topics in a namespace whose name has non-ASCII letters",
-    needs: ["exactNames"],
     needsAdmin: true,
     async run(context) {
       const namespace = context.subject("größe-part-1");
@@ -259,7 +252,6 @@ export const nameCases: Case[] = [
   },
   {
     name: "refuses to delete a topic that has a reliable topic nested below it",
-    needs: ["exactNames"],
     needsAdmin: true,
     async run(context) {
       const { topics } = context.admin();
@@ -276,7 +268,6 @@ export const nameCases: Case[] = [
   {
     name: "replies to a reply topic whose name has no namespace",
     subscribes: true,
-    needs: ["exactNames"],
     async run({ connect, topic: topicOf, read }) {
       const danube = connect();
       const [topic, replyTopic] = [topicOf("quotes"), topicOf("answers")];
@@ -295,7 +286,6 @@ export const nameCases: Case[] = [
   {
     name: "requests, dead-letters and replays Protobuf messages with short topic names",
     subscribes: true,
-    needs: ["exactNames"],
     async run({ connect, topic: topicOf, subject }) {
       const danube = connect();
       const [topic, deadLetter] = [topicOf("a-part-b"), topicOf("a-part-b-dead")];
@@ -326,7 +316,6 @@ export const nameCases: Case[] = [
   {
     name: "supports any characters in the names of subscriptions, consumers and producers",
     subscribes: true,
-    needs: ["exactNames"],
     async run({ connect, topic: topicOf }) {
       const danube = connect();
       const topic = topicOf("free-names");

@@ -77,7 +77,6 @@ export const partitionCases: Case[] = [
   },
   {
     name: "added partitions inherit the dispatch mode of the existing partitions",
-    needs: ["dispatchCompared"],
     async run({ connect, topic }) {
       const name = topic("grown");
       await connect().createProducer({ topic: name, partitions: 1, dispatch: "reliable" });
@@ -86,16 +85,6 @@ export const partitionCases: Case[] = [
       equal(grown.dispatch, "reliable");
       // Fails unless the added partitions are reliable too.
       await connect().createProducer({ topic: name, partitions: 3, dispatch: "reliable" });
-    },
-  },
-  {
-    name: 'requires the "dispatch" option to add partitions if the topic\'s mode is unknown',
-    needs: ["reliableOptions"],
-    async run({ connect, topic }) {
-      const name = topic("grown");
-      await connect().createProducer({ topic: name, partitions: 1, dispatch: "reliable" });
-      equal(await codeOf(connect().createProducer({ topic: name, partitions: 2, grow: true })), "UNSUPPORTED");
-      equal((await connect().createProducer({ topic: name })).partitions, 1);
     },
   },
   {

@@ -69,7 +69,6 @@ export const protocolCases: Case[] = [
   },
   {
     name: "skips protocol detection if the broker supports the newest protocol",
-    needs: ["registry"],
     async run(context) {
       const { topic, subject } = context;
       const { createProducer, status, found, count } = connectWithSpy(context);
@@ -78,49 +77,11 @@ export const protocolCases: Case[] = [
     },
   },
   {
-    name: 'emits a single "protocol-found" event for concurrent producers',
-    needs: ["inlineSchema"],
-    async run(context) {
-      const { topic } = context;
-      const { createProducer, status, found, count } = connectWithSpy(context);
-      equal(status().protocol, "0.6");
-      const topics = Array.from({ length: 6 }, (_, i) => topic(`topic${i}`));
-      await Promise.all(topics.map((name) => createProducer({ topic: name, dispatch: "reliable" })));
-      equal(found(), [status().protocol]);
-      const probes = count("ListVersions");
-      ok(probes > 0, "a detection call");
-      await Promise.all(topics.map((name) => createProducer({ topic: name, name: "later", dispatch: "reliable" })));
-      equal([found(), count("ListVersions")], [[status().protocol], probes]);
-    },
-  },
-  {
-    name: 'skips version detection on Danube 0.4 if "protocol" is "0.4"',
-    needs: ["reliableOptions"],
-    run: (context) => checkMatchingProtocol(context, "0.4"),
-  },
-  {
-    name: 'skips version detection on Danube 0.5 if "protocol" is "0.5"',
-    needs: ["inlineSchema", "brokerRetention"],
-    run: (context) => checkMatchingProtocol(context, "0.5"),
-  },
-  {
     name: 'skips version detection on Danube 0.6 or later if "protocol" is "0.6"',
-    needs: ["registry"],
     run: (context) => checkMatchingProtocol(context, "0.6"),
   },
   {
-    name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.4',
-    needs: ["reliableOptions"],
-    run: (context) => checkMismatchedProtocol(context, "0.5", "0.6"),
-  },
-  {
-    name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.5',
-    needs: ["inlineSchema", "brokerRetention"],
-    run: (context) => checkMismatchedProtocol(context, "0.4", "0.6"),
-  },
-  {
     name: 'fails with PROTOCOL if the "protocol" option does not match Danube 0.6 or later',
-    needs: ["registry"],
     run: (context) => checkMismatchedProtocol(context, "0.4", "0.5"),
   },
 ];

@@ -29,27 +29,11 @@ async function checkReportedSchema({ connect, topic, subject }: CaseContext): Pr
 /** `schemas.ofTopic`. */
 export const schemaOfTopicCases: Case[] = [
   {
-    name: "schemas.ofTopic() returns a topic's inline schema",
-    needs: ["inlineSchema"],
-    run: checkReportedSchema,
-  },
-  {
     name: "schemas.ofTopic() returns the schema of a topic's subject",
-    needs: ["topicSchemaConfig"],
     run: checkReportedSchema,
-  },
-  {
-    name: "schemas.ofTopic() returns the default inline schema for a topic created without a schema",
-    needs: ["inlineSchema"],
-    async run({ connect, topic }) {
-      const { createProducer, schemas } = connect();
-      await createProducer({ topic: topic() });
-      equal(await schemas.ofTopic(topic()), { subject: "bytes_schema", type: "bytes", definition: "" });
-    },
   },
   {
     name: "schemas.ofTopic() returns undefined for a topic without a subject",
-    needs: ["topicSchemaConfig"],
     async run({ connect, topic }) {
       const { createProducer, schemas } = connect();
       await createProducer({ topic: topic(), schema: bytes() });

@@ -4,7 +4,7 @@ import type { ReadMessage } from "@danube-messaging/client/testing";
 /** Returns an `onEvent` listener that records warning codes. */
 export function recordWarnings(codes: string[]): (event: DanubeEvent) => void {
   return (event) => {
-    // Before 0.17, brokers do not report subscriptions of other clients, and most cases read with another client.
+    // Most cases subscribe only after they have created the producer.
     if (event.type === "warning" && event.code !== "SUBSCRIPTION_MISSING") {
       codes.push(event.code);
     }

@@ -18,7 +18,7 @@ export interface Fixture {
   admin: Admin;
 }
 
-/** Starts a cluster (Danube 0.23 by default) and one application. */
+/** Starts a cluster and one application. */
 export async function setUp(sim: Simulation, options: BrokerOptions = {}): Promise<Fixture> {
   const cluster = await sim.startCluster(options);
   const app = sim.spawn();
@@ -35,6 +35,11 @@ export async function replaceWithEmpty(
   await sim.sleep(1_500);
   return sim.startCluster({ ...options, port: Number(new URL(cluster.urls[0] as string).port) });
 }
+
+/** The bugs that `faults: "0.23"` enables, for tests that leave some out. */
+export const allBugs: readonly BrokerFault[] = allBugsOf("0.23")
+  .filter((bug) => bug !== "cold-reads-give-up")
+  .concat("killed-broker-loses-log", "cursor-is-stored-late");
 
 /** Returns the bugs of a version, including those that the embedded broker emulates only by name. */
 export function allBugsOf(version: Version): BrokerFault[] {

@@ -9,7 +9,7 @@ afterAll(() => broker.close());
 
 let topics = 0;
 
-/** Creates a topic whose name is not a prefix of any other topic's name. */
+/** Creates a topic with a new name. */
 export async function newTopic(): Promise<string> {
   const topic = `/default/cli-${++topics}-end`;
   await broker.createTopic(topic);
@@ -24,7 +24,7 @@ export function texts(topic: string): string[] {
   return broker.messages(topic).map(({ text }) => text);
 }
 
-/** Starts `danube consume` and waits for its subscription, so that it receives whatever is published next. */
+/** Starts `danube-js consume` and waits for its subscription, so that it receives whatever is published next. */
 export async function consuming(topic: string, ...args: string[]): Promise<RunningCommand> {
   const running = start(["consume", topic, ...args], environment());
   await subscribed(topic);

@@ -9,7 +9,7 @@ type ClientOverrides = Partial<Exclude<Parameters<typeof connect>[0], string>>;
 type Fixture = { broker: EmbeddedBroker; admin: Admin; client(overrides?: ClientOverrides): Danube; danube: Danube };
 
 /**
- * Starts embedded brokers (Danube 0.23 by default) and clients, which are closed when the test ends. `client` creates
+ * Starts embedded brokers and clients, which are closed when the test ends. `client` creates
  * an additional client, to simulate another process. Concurrent tests must pass their own `onTestFinished`.
  */
 export async function createFixture(

@@ -48,7 +48,6 @@ export const acknowledgementCases: Case[] = [
   },
   {
     name: "discards duplicates after another consumer in the same process takes over",
-    needs: ["redelivery"],
     async run(context) {
       const topic = context.topic("once");
       const producer = await context.connect().createProducer({ topic, dispatch: "reliable", deduplicate: true });
@@ -87,7 +86,6 @@ export const acknowledgementCases: Case[] = [
   },
   {
     name: "redelivers the unacknowledged message first after a consumer reconnects",
-    needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "back");
       const texts = numberedTexts(10);
@@ -102,7 +100,6 @@ export const acknowledgementCases: Case[] = [
   },
   {
     name: "redelivers an unacknowledged message with the same ID on every reconnect",
-    needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "again");
       const texts = numberedTexts(5);
@@ -124,7 +121,6 @@ export const acknowledgementCases: Case[] = [
   },
   {
     name: "redelivers an unacknowledged message to another consumer of a shared subscription",
-    needs: ["sharedBacklog"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "failover");
       const departing = await subscribe("shared");
@@ -152,7 +148,6 @@ export const acknowledgementCases: Case[] = [
   },
   {
     name: "nack() redelivers a message with an incremented attempt count",
-    needs: ["redelivery"],
     async run(context) {
       for (const type of types) {
         const { subscribe, sendAll } = await reliableTopic(context, type);
@@ -183,7 +178,6 @@ export const acknowledgementCases: Case[] = [
   },
   {
     name: "a consumer stays on standby while a newer consumer uses the same name",
-    needs: ["redelivery"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "rolling");
       const first = await subscribe("exclusive");

@@ -5,7 +5,6 @@ import type { Case } from "../fixture.ts";
 export const deadLetterCases: Case[] = [
   {
     name: "retains dead-lettered messages until they are consumed",
-    needs: ["sharedBacklog"],
     async run({ connect, topic, subscription, untraced }) {
       const [orders, dead] = [topic("orders"), topic("dead")];
       const { send } = await connect().createProducer({ topic: orders, dispatch: "reliable" });

@@ -36,7 +36,6 @@ async function deploy(context: CaseContext, label: string, partitions: number | 
 export const firstDeployCases: Case[] = [
   {
     name: "replicas that create a topic concurrently lose no message",
-    needs: ["nack"],
     knowsBrokers: true,
     async run(context) {
       await deploy(context, "plain", undefined);

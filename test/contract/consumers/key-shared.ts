@@ -1,7 +1,7 @@
 import type { Message, SubscribeOptions, Subscription } from "@danube-messaging/client";
 import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
 import { codeOf, equal, ok } from "../assert.ts";
-import { type Case, type CaseContext, withRequiredFeatures } from "../fixture.ts";
+import type { Case, CaseContext } from "../fixture.ts";
 
 type Dispatch = "reliable" | "non-reliable";
 
@@ -105,142 +105,136 @@ async function shares(
 
 /** Message distribution in key-shared and failover subscriptions. */
 export const keySharedCases: Case[] = [
-  ...withRequiredFeatures(
-    ["keyShared"],
-    [
-      ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
-        name: `key-shared, ${dispatch}: delivers the messages of a key to one consumer, in order`,
-        async run(context: CaseContext) {
-          const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, dispatch);
-          const consumers = [await subscribe(), await subscribe(), await subscribe()];
-          await warmUp(consumers);
-          const sending = sendAll(repeated(users, 5));
-          const texts = repeated(users, 5).map((key, i) => `${key} ${i}`);
-          const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
-          for (const user of users) {
-            const owners = received.filter((consumerTexts) => consumerTexts.some((text) => keyOf(text) === user));
-            const expected = texts.filter((text) => keyOf(text) === user);
-            equal(
-              owners.map((consumerTexts) => consumerTexts.filter((text) => keyOf(text) === user)),
-              [expected],
-              user,
-            );
+  ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
+    name: `key-shared, ${dispatch}: delivers the messages of a key to one consumer, in order`,
+    async run(context: CaseContext) {
+      const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, dispatch);
+      const consumers = [await subscribe(), await subscribe(), await subscribe()];
+      await warmUp(consumers);
+      const sending = sendAll(repeated(users, 5));
+      const texts = repeated(users, 5).map((key, i) => `${key} ${i}`);
+      const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
+      for (const user of users) {
+        const owners = received.filter((consumerTexts) => consumerTexts.some((text) => keyOf(text) === user));
+        const expected = texts.filter((text) => keyOf(text) === user);
+        equal(
+          owners.map((consumerTexts) => consumerTexts.filter((text) => keyOf(text) === user)),
+          [expected],
+          user,
+        );
+      }
+    },
+  })),
+  ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
+    name: `key-shared, ${dispatch}: the "keys" option filters messages by glob pattern`,
+    async run(context: CaseContext) {
+      const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, dispatch);
+      const others = await subscribe({ keys: ["order-?", "bill", "caf??"] });
+      const consumers = [await subscribe({ keys: ["user-*"] }), others];
+      await warmUp(consumers);
+      // "é" is two bytes in UTF-8.
+      const keys = ["user-1", "order-1", "user-22", "order-22", "bill", "bills", "order-é", "café", "order-2"];
+      const expected = ["user-1 0", "order-1 1", "user-22 2", "bill 4", "café 7", "order-2 8"];
+      const sending = sendAll(keys);
+      const received = await shares(consumers, expected, (done) => publishUntil(Promise.all([done, sending])));
+      equal(
+        received.map((consumerTexts) => consumerTexts.sort()),
+        [
+          ["user-1 0", "user-22 2"],
+          ["bill 4", "café 7", "order-1 1", "order-2 8"],
+        ],
+      );
+    },
+  })),
+  {
+    name: "key-shared: an unfiltered consumer receives the messages that match no key filter",
+    async run(context) {
+      const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, "non-reliable");
+      const consumers = [await subscribe({ keys: ["user-*"] }), await subscribe()];
+      await warmUp(consumers);
+      const keys = ["order-1", "order-2", ...users];
+      const sending = sendAll(keys);
+      const texts = keys.map((key, i) => `${key} ${i}`);
+      const [userTexts = []] = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
+      ok(!userTexts.some((text) => text.startsWith("order")), `users only, got ${userTexts}`);
+    },
+  },
+  {
+    name: "key-shared, partitioned: delivers the messages of a key to one consumer, in order",
+    async run(context) {
+      const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable", 3);
+      const consumers = [await subscribe(), await subscribe()];
+      const sending = sendAll(repeated(users, 3));
+      const texts = repeated(users, 3).map((key, i) => `${key} ${i}`);
+      const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
+      for (const user of users) {
+        const owners = received.filter((consumerTexts) => consumerTexts.some((text) => keyOf(text) === user));
+        const expected = texts.filter((text) => keyOf(text) === user);
+        equal(
+          owners.map((consumerTexts) => consumerTexts.filter((text) => keyOf(text) === user)),
+          [expected],
+          user,
+        );
+      }
+    },
+  },
+  {
+    name: "key-shared: assigns keys to a joining consumer without losing messages",
+    async run(context) {
+      const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable");
+      const handled: string[] = [];
+      const first = await subscribe();
+      const runs = [first.run(({ text }) => void handled.push(text()), { forMs: 120_000 })];
+      const before = sendAll(users);
+      await publishUntil(until(before, () => users.every((user, i) => handled.includes(`${user} ${i}`))));
+      const second = await subscribe();
+      let secondCount = 0;
+      const handle = ({ text }: Message) => {
+        secondCount++;
+        handled.push(text());
+      };
+      runs.push(second.run(handle, { forMs: 120_000 }));
+      const keys = Array.from({ length: 30 }, (_, i) => `order-${i}`);
+      const after = sendAll(keys);
+      await publishUntil(until(after, () => keys.every((key, i) => handled.includes(`${key} ${i}`))));
+      ok(secondCount > 0, "the second consumer to receive messages");
+      first.stop();
+      second.stop();
+      await Promise.all(runs);
+      const texts = handled.filter((text) => text !== "");
+      equal(texts.length, users.length + keys.length, "each once");
+    },
+  },
+  {
+    name: "key-shared: redelivers a nacked message before later messages with the same key",
+    async run(context) {
+      const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable");
+      const consumer = await subscribe();
+      const handled: string[] = [];
+      const done = consumer.run(
+        (message) => {
+          if (message.text() === "bad 0" && message.attempt < 3) {
+            message.nack({ delayMs: 200 });
+          } else if (message.text() !== "") {
+            handled.push(message.text());
+          }
+          if (handled.length === 5) {
+            consumer.stop();
           }
         },
-      })),
-      ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
-        name: `key-shared, ${dispatch}: the "keys" option filters messages by glob pattern`,
-        async run(context: CaseContext) {
-          const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, dispatch);
-          const others = await subscribe({ keys: ["order-?", "bill", "caf??"] });
-          const consumers = [await subscribe({ keys: ["user-*"] }), others];
-          await warmUp(consumers);
-          // "é" is two bytes in UTF-8.
-          const keys = ["user-1", "order-1", "user-22", "order-22", "bill", "bills", "order-é", "café", "order-2"];
-          const expected = ["user-1 0", "order-1 1", "user-22 2", "bill 4", "café 7", "order-2 8"];
-          const sending = sendAll(keys);
-          const received = await shares(consumers, expected, (done) => publishUntil(Promise.all([done, sending])));
-          equal(
-            received.map((consumerTexts) => consumerTexts.sort()),
-            [
-              ["user-1 0", "user-22 2"],
-              ["bill 4", "café 7", "order-1 1", "order-2 8"],
-            ],
-          );
-        },
-      })),
-      {
-        name: "key-shared: an unfiltered consumer receives the messages that match no key filter",
-        async run(context) {
-          const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, "non-reliable");
-          const consumers = [await subscribe({ keys: ["user-*"] }), await subscribe()];
-          await warmUp(consumers);
-          const keys = ["order-1", "order-2", ...users];
-          const sending = sendAll(keys);
-          const texts = keys.map((key, i) => `${key} ${i}`);
-          const [userTexts = []] = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
-          ok(!userTexts.some((text) => text.startsWith("order")), `users only, got ${userTexts}`);
-        },
-      },
-      {
-        name: "key-shared, partitioned: delivers the messages of a key to one consumer, in order",
-        async run(context) {
-          const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable", 3);
-          const consumers = [await subscribe(), await subscribe()];
-          const sending = sendAll(repeated(users, 3));
-          const texts = repeated(users, 3).map((key, i) => `${key} ${i}`);
-          const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
-          for (const user of users) {
-            const owners = received.filter((consumerTexts) => consumerTexts.some((text) => keyOf(text) === user));
-            const expected = texts.filter((text) => keyOf(text) === user);
-            equal(
-              owners.map((consumerTexts) => consumerTexts.filter((text) => keyOf(text) === user)),
-              [expected],
-              user,
-            );
-          }
-        },
-      },
-      {
-        name: "key-shared: assigns keys to a joining consumer without losing messages",
-        async run(context) {
-          const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable");
-          const handled: string[] = [];
-          const first = await subscribe();
-          const runs = [first.run(({ text }) => void handled.push(text()), { forMs: 120_000 })];
-          const before = sendAll(users);
-          await publishUntil(until(before, () => users.every((user, i) => handled.includes(`${user} ${i}`))));
-          const second = await subscribe();
-          let secondCount = 0;
-          const handle = ({ text }: Message) => {
-            secondCount++;
-            handled.push(text());
-          };
-          runs.push(second.run(handle, { forMs: 120_000 }));
-          const keys = Array.from({ length: 30 }, (_, i) => `order-${i}`);
-          const after = sendAll(keys);
-          await publishUntil(until(after, () => keys.every((key, i) => handled.includes(`${key} ${i}`))));
-          ok(secondCount > 0, "the second consumer to receive messages");
-          first.stop();
-          second.stop();
-          await Promise.all(runs);
-          const texts = handled.filter((text) => text !== "");
-          equal(texts.length, users.length + keys.length, "each once");
-        },
-      },
-      {
-        name: "key-shared: redelivers a nacked message before later messages with the same key",
-        async run(context) {
-          const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable");
-          const consumer = await subscribe();
-          const handled: string[] = [];
-          const done = consumer.run(
-            (message) => {
-              if (message.text() === "bad 0" && message.attempt < 3) {
-                message.nack({ delayMs: 200 });
-              } else if (message.text() !== "") {
-                handled.push(message.text());
-              }
-              if (handled.length === 5) {
-                consumer.stop();
-              }
-            },
-            { concurrency: 4, forMs: 20_000 },
-          );
-          const sending = sendAll(["bad", "good", "bad", "good", "fine"]);
-          await publishUntil(Promise.all([done, sending]));
-          equal(
-            handled.filter((text) => keyOf(text) === "bad"),
-            ["bad 0", "bad 2"],
-          );
-          equal(handled.toSorted(), ["bad 0", "bad 2", "fine 4", "good 1", "good 3"]);
-        },
-      },
-    ],
-  ),
+        { concurrency: 4, forMs: 20_000 },
+      );
+      const sending = sendAll(["bad", "good", "bad", "good", "fine"]);
+      await publishUntil(Promise.all([done, sending]));
+      equal(
+        handled.filter((text) => keyOf(text) === "bad"),
+        ["bad 0", "bad 2"],
+      );
+      equal(handled.toSorted(), ["bad 0", "bad 2", "fine 4", "good 1", "good 3"]);
+    },
+  },
   {
     name: "a failover subscription switches to the previous consumer when the active consumer closes",
-    needs: ["redelivery"],
     async run({ connect, topic, subscription }) {
       const options = { topic: topic(), subscription: subscription(), type: "failover" } as const;
       const { send } = await connect().createProducer({ topic: topic(), dispatch: "reliable" });

@@ -24,7 +24,6 @@ export const moveCases: Case[] = [
   {
     name: "resumes at the first unacknowledged message after a topic moves",
     needsAdmin: true,
-    needs: ["nack"],
     async run(context) {
       const { subscribe, sendAll } = await reliableTopic(context, "moved");
       const texts = numberedTexts(18);
@@ -46,7 +45,6 @@ export const moveCases: Case[] = [
   {
     name: "a consumer reattaches each time its topic moves to another broker",
     needsAdmin: true,
-    needs: ["nack"],
     async run(context) {
       const topic = context.topic("followed");
       const { sendAll } = await reliableTopic(context, "followed");

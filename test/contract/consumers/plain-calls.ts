@@ -206,5 +206,5 @@ const endedStreamCases: Case[] = [
 
 /** The broker's side of the consumer protocol, without the client. They hold the embedded broker to the real one. */
 export const plainCallCases: Case[] = [...closeCases, ...positionCases, ...redeliveryCases, ...endedStreamCases].map(
-  (testCase) => ({ ...testCase, needs: ["closeConsumer"], knowsBrokers: true }),
+  (testCase) => ({ ...testCase, knowsBrokers: true }),
 );

@@ -35,7 +35,6 @@ export const redeliveryCases: Case[] = [
   },
   {
     name: "skips messages whose deadline has passed",
-    needs: ["tasks"],
     async run(context) {
       const { subscribe } = await reliableTopic(context, "deadlines");
       const consumer = await subscribe("exclusive");
@@ -92,7 +91,6 @@ export const redeliveryCases: Case[] = [
     name: "handles a message once even if the handler exceeds the ack timeout",
     needsAdmin: true,
     // Failure policies were added in the same release as nack.
-    needs: ["nack"],
     async run(context) {
       const { subscribe, sendAll } = await shortTimeoutTopic(context, "slow");
       const consumer = await subscribe("exclusive");
@@ -111,7 +109,6 @@ export const redeliveryCases: Case[] = [
   {
     name: "a shared subscription redelivers a message to another consumer after the ack timeout",
     needsAdmin: true,
-    needs: ["nack"],
     async run(context) {
       const { subscribe, sendAll } = await shortTimeoutTopic(context, "stuck");
       const stuck = await subscribe("shared");
@@ -128,7 +125,6 @@ export const redeliveryCases: Case[] = [
   {
     name: "drops or dead-letters a poison message according to the subscription's failure policy",
     needsAdmin: true,
-    needs: ["nack"],
     async run(context) {
       const [dead, { subscriptions }] = [context.topic("dead"), context.admin()];
       await context.connect().createProducer({ topic: dead, dispatch: "reliable" });

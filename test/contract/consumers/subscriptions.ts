@@ -44,7 +44,6 @@ export const subscriptionCases: Case[] = [
   },
   {
     name: "a subscription receives the message key",
-    needs: ["routingKey"],
     async run({ connect, topic, subscription }) {
       const danube = connect();
       const { send } = await danube.createProducer({ topic: topic() });
@@ -105,7 +104,6 @@ export const subscriptionCases: Case[] = [
   },
   {
     name: "a shared subscription delivers each message once while consumers join and leave",
-    needs: ["sharedBacklog"],
     async run(context) {
       const { subscribe, sendAll } = await started(context, "reliable");
       const first = await subscribe("queue");
@@ -169,7 +167,6 @@ export const subscriptionCases: Case[] = [
   },
   {
     name: 'subscribe() creates a missing topic if "create" is set',
-    needs: ["dispatchCompared"],
     async run({ connect, topic, subscription }) {
       const danube = connect();
       const create = { dispatch: "reliable", partitions: 2 } as const;
@@ -182,7 +179,6 @@ export const subscriptionCases: Case[] = [
   },
   {
     name: "a subscription with a leading slash is listed under its first segment, and found by its full name",
-    needs: ["closeConsumer"],
     needsAdmin: true,
     async run({ connect, admin, topic }) {
       const [danube, { subscriptions }] = [connect(), admin()];

@@ -22,7 +22,6 @@ export const taskCases: Case[] = [
   },
   {
     name: "skips a message whose TTL has expired",
-    needs: ["nack"],
     async run({ connect, topic }) {
       const danube = connect();
       const jobs = await danube.subscribe({ topic: topic(), subscription: "workers", create });
@@ -38,7 +37,6 @@ export const taskCases: Case[] = [
   },
   {
     name: "a redelivered message carries the checkpoint saved by the previous consumer",
-    needs: ["redelivery"],
     async run(context) {
       const { subscribe, send } = await reliableTopic(context, "checkpoint");
       const first = await subscribe("exclusive");
@@ -54,7 +52,6 @@ export const taskCases: Case[] = [
   },
   {
     name: "canceling a task aborts its handler's signal",
-    needs: ["tasks"],
     async run({ connect, topic }) {
       const jobs = await connect().subscribe({ topic: topic(), subscription: "workers", create });
       const danube = connect();

@@ -1,8 +1,7 @@
 import { startBroker } from "@danube-messaging/client/testing";
 import { afterAll, beforeAll, expect, inject, test } from "vitest";
-import { versionOf } from "../../../src/testing/versions/generations.ts";
 import { isConcurrent, portableCases } from "../../contract/all-cases.ts";
-import { casesFor, type Fixture } from "../../contract/fixture.ts";
+import type { Fixture } from "../../contract/fixture.ts";
 import { shareOf } from "../../contract/share.ts";
 import { bundle, withEntry } from "../../support/bundle.ts";
 import { freePort, startGrpcWebEnvoy } from "../../support/external-programs.ts";
@@ -11,8 +10,6 @@ import { openScriptPage, type ScriptPage } from "./script-page.ts";
 import { startSite } from "./site.ts";
 
 // Runs the contract suite in a browser against a three-broker cluster behind Envoy with TLS.
-
-const generation = "0.23";
 
 const found = (specifier: string) => new URL(import.meta.resolve(specifier));
 /** The browser modules of avsc, and polyfills for the Node APIs that they use. */
@@ -30,7 +27,7 @@ let fixture: Fixture;
 beforeAll(async () => {
   const port = await freePort();
   const url = `https://127.0.0.1:${port}`;
-  const broker = await startBroker({ generation, brokers: 3, connectUrl: url });
+  const broker = await startBroker({ brokers: 3, connectUrl: url });
   closing.push(() => broker.close());
   const { code } = await bundle(new URL("contract-page.ts", import.meta.url), "browser", {
     ...withEntry("web-full"),
@@ -57,7 +54,7 @@ afterAll(async () => {
   }
 });
 
-for (const { name } of casesFor(shareOf(portableCases, inject("run")), versionOf(generation))) {
+for (const { name } of shareOf(portableCases, inject("run"))) {
   test(name, { concurrent: isConcurrent(name) }, async () => {
     const failure = await page.evaluate(`runContractCase(${JSON.stringify(name)}, ${JSON.stringify(fixture)})`);
     expect(failure).toBe(undefined);

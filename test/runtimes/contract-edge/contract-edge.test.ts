@@ -1,8 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
-import { versionOf } from "../../../src/testing/versions/generations.ts";
 import { isConcurrent, portableCases } from "../../contract/all-cases.ts";
 import { useBrokers } from "../../contract/brokers.ts";
-import { casesFor } from "../../contract/fixture.ts";
 import { shareOf } from "../../contract/share.ts";
 import { type Host, hosts } from "./hosts.ts";
 import type { CaseResult, Order } from "./response.ts";
@@ -11,7 +9,7 @@ import { limitations } from "./unsupported.ts";
 // Runs the contract suite in runtimes without a test runner. Each case is a request to a program in that runtime, which
 // serves several concurrently.
 
-const { host: name = "workerd", entry = "full", generation } = inject("run");
+const { host: name = "workerd", entry = "full" } = inject("run");
 const fixture = await useBrokers(inject("run"));
 let host: Host;
 
@@ -25,7 +23,7 @@ afterEach(async () => {
   expect(await host.problems()).toEqual([]);
 });
 
-for (const { name } of casesFor(shareOf(portableCases, inject("run")), versionOf(generation))) {
+for (const { name } of shareOf(portableCases, inject("run"))) {
   const reason = limitations[entry].find(({ cases }) => cases.includes(name));
   test(name, { concurrent: isConcurrent(name) }, async () => {
     const order: Order = { name, world: fixture };

@@ -1,7 +1,7 @@
 import { type Run, type Suite, suites } from "./suites.ts";
 
 /** The command-line options that select runs by their parameters. Each can be repeated. */
-export const selectors = ["runtime", "generation", "transport", "host", "browser"] as const;
+export const selectors = ["runtime", "transport", "host", "browser"] as const;
 
 export type Selection = { readonly [name in string]?: readonly string[] };
 
@@ -41,11 +41,10 @@ function matches({ run, onlyWith }: Run, selection: Selection): boolean {
 }
 
 function nameOf(suiteName: string, { run, label }: Run): string {
-  const { runtime, host, browser, entry, generation, brokers, transport, proxy } = run;
+  const { runtime, host, browser, entry, brokers, transport, proxy } = run;
   const parts = [
     runtime ?? host ?? browser,
     entry,
-    generation && `Danube ${generation}`,
     brokers && (brokers === 1 ? "1 broker" : `${brokers} brokers`),
     transport && `${transport} transport`,
     proxy && `behind ${proxy}`,

@@ -3,7 +3,6 @@ import { availableParallelism } from "node:os";
 import type { ProvidedContext } from "vitest";
 import type { TestUserConfig } from "vitest/node";
 import { type Runtime, runtimes } from "../../../scripts/runtimes.ts";
-import type { BrokerGeneration } from "../../../src/testing/versions/generations.ts";
 import type { Entry, HostName } from "../../runtimes/contract-edge/hosts.ts";
 import { realBrokers } from "../real-brokers.ts";
 import { mayHaveTags } from "./tagged-files.ts";
@@ -12,7 +11,6 @@ import { mayHaveTags } from "./tagged-files.ts";
 export interface Parameters {
   runtime?: Runtime;
   transport?: "socket" | "node" | "fetch";
-  generation?: BrokerGeneration;
   /** The number of embedded brokers. */
   brokers?: number;
   proxy?: "envoy" | "envoy-grpc-web" | "nghttpx" | "caddy" | "nginx" | "haproxy";
@@ -103,12 +101,8 @@ const taggedUnitFiles = globSync("test/unit/**/*.test.ts")
   .filter((file) => mayHaveTags(readFileSync(file, "utf8")))
   .map((file) => file.replaceAll("\\", "/"));
 
-/** Real brokers run the current release. */
-const onRealBrokers = (runs: Run[]): Run[] =>
-  runs.map(({ run }) => ({ run: { ...run, generation: "0.23" }, tier: "quick" }));
-
-const cluster = { generation: "0.23", brokers: 3 } as const;
-const standalone = { generation: "0.23", brokers: 1 } as const;
+const cluster = { brokers: 3 } as const;
+const standalone = { brokers: 1 } as const;
 
 // The runtime affects the transport, not the protocol. These runs and the proxied ones therefore cover every pair of
 // runtime and transport on a cluster, and a standalone broker only on Node.
@@ -168,7 +162,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 0,
     executesOnRuntime: true,
     test: { include: ["test/contract/*.test.ts"] },
-    runs: realBrokers ? onRealBrokers(onEachRuntime()) : contractRuns,
+    runs: realBrokers ? onEachRuntime({}, { tier: "quick" }) : contractRuns,
   },
   unit: {
     stage: 0,
@@ -268,7 +262,7 @@ export const suites: Readonly<Record<string, Suite>> = {
   "contract-edge": {
     stage: 0,
     test: { include: ["test/runtimes/contract-edge/*.test.ts"] },
-    runs: realBrokers ? onRealBrokers(edgeHosts).map(({ tier: _, ...run }) => run) : edgeRuns,
+    runs: realBrokers ? edgeHosts : edgeRuns,
   },
   interop: {
     stage: 1,
