@@ -44,7 +44,7 @@ export async function checkExtendable(
 }
 
 function createCommand(topic: string): string {
-  return shellCommand("danube subscriptions create", [topic, "NAME"], "--type TYPE");
+  return shellCommand("danube-js subscriptions create", [topic, "NAME"], "--type TYPE");
 }
 
 /** How long to wait for a cluster to assign and load new partitions. */

@@ -41,8 +41,8 @@ Benchmark the brokers using a temporary topic. Measures publish and end-to-end t
 delivery latency at a fixed rate. Latency is measured from each message's scheduled send time, so it includes time spent
 waiting for a stalled broker.
 
-  danube bench
-  danube bench --rate 1000 --for 1m`,
+  danube-js bench
+  danube-js bench --rate 1000 --for 1m`,
   options: { ...options, ...connectionOptions },
   run,
 });

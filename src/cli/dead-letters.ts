@@ -22,7 +22,7 @@ const replay: WithSummary<Command> = {
 
 A dead letter stays if its subscription is not found, if its message fails again, or if its original topic is non-reliable and --consumers-running is not set. The command ends when there has been nothing to replay for 5 s, or after one minute. It exits with 1 if dead letters remain, if the broker may have skipped some, if a subscription stays too far behind, or if the topic is not a dead-letter topic.
 
-  danube dead-letters replay /default/dead-orders`,
+  danube-js dead-letters replay /default/dead-orders`,
     options: {
       "all-subscriptions": {
         type: "boolean",
@@ -126,7 +126,7 @@ function describeProblems(
   ].filter((problem) => problem !== false);
 }
 
-/** The `danube dead-letters` commands. */
+/** The `danube-js dead-letters` commands. */
 export const deadLetters: CommandGroup<Command> = defineGroup(
   "dead-letters",
   "Manage dead letters, which are the messages that a consumer failed to handle.",

@@ -8,13 +8,13 @@ const width = 80;
 const textColumn = 27;
 
 /**
- * Word-wraps text and replaces `danube` with the name that the CLI was invoked with. Empty lines and indented example
+ * Word-wraps text and replaces `danube-js` with the command that started the CLI. Empty lines and indented example
  * lines are not wrapped.
  */
 export function wrap(text: string, indent: string = ""): string {
   return text
     .trim()
-    .replace(/\bdanube(?= \w)/g, cliName)
+    .replace(/\bdanube-js(?= \w)/g, cliName)
     .replace(/^(?:\S.*\n)*\S.*/gm, (paragraph) =>
       wrapWords(paragraph.replace(/\s+/g, " "), width - indent.length).join("\n"),
     )

@@ -15,11 +15,9 @@ export function detectInvocation(script: string, env: Readonly<Record<string, st
   if (prefix !== undefined) {
     return `${prefix}@danube-messaging/client`;
   }
-  // On Windows and with pnpm, bin entries are wrapper scripts, so the invoked name is not available.
-  const [, link, file] = /[\\/](?:(danube|danube-js|client)|(main\.js))$/.exec(script) ?? [];
-  const name = link ?? "danube";
   const runner = env["npm_lifecycle_event"] ?? "";
-  return (link || file) && /^(npx|bunx)$/.test(runner) ? `${runner} ${name}` : name;
+  // On Windows and with pnpm, bin entries are wrapper scripts that run the file itself.
+  return /[\\/](danube-js|main\.js)$/.test(script) && /^(npx|bunx)$/.test(runner) ? `${runner} danube-js` : "danube-js";
 }
 
 /** The name of this CLI, for use in suggested commands. */

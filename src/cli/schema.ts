@@ -4,7 +4,7 @@ import { get, latest, subjects, topic, versions } from "./schema/read.ts";
 import { attach, policy } from "./schema/topics.ts";
 import { compatibility, register, remove, removeSubject } from "./schema/write.ts";
 
-/** The `danube schema` commands, which manage the schema registry. */
+/** The `danube-js schema` commands, which manage the schema registry. */
 export const schema: CommandGroup<Command> = defineGroup(
   "schema",
   "Manage the schema registry. A subject is a named schema; its versions are numbered from 1.",

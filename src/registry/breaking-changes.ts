@@ -89,7 +89,7 @@ export function comparatorOf(schema: Pick<Schema<never, unknown>, "compare">): C
   const compare: Comparator = (reader, writer) => {
     const reasons = syncResult(schema.compare?.(reader, writer));
     if (!Array.isArray(reasons)) {
-      throw new Error("this schema cannot compare the definitions, so use `danube schema register`");
+      throw new Error("this schema cannot compare the definitions, so use `danube-js schema register`");
     }
     return reasons;
   };

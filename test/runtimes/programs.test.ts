@@ -35,12 +35,12 @@ test("handlers and message loops run in the OpenTelemetry context of the current
   expect(await outputOf(["test/runtimes/telemetry.ts"], 30_000)).toContain("in context");
 });
 
-test('"danube quickstart" delivers every input line', async () => {
+test('"danube-js quickstart" delivers every input line', async () => {
   const output = await outputOf(["src/cli/main.ts", "quickstart"], 60_000);
   expect(output).toContain("1,024 lines: every line arrived, once and in order");
 });
 
-test('"danube produce" exits after a failed line, even if its input stays open', async () => {
+test('"danube-js produce" exits after a failed line, even if its input stays open', async () => {
   await using broker = await startBrokerProcess();
   const [command, ...flags] = commandOf(runtime);
   const args = ["src/cli/main.ts", "produce", "/default/idle", "--key-from", "json:id", "--broker", broker.urls.join()];

@@ -25,9 +25,9 @@ export function start(args: readonly string[], environment: Record<string, strin
   return startProgram(process.execPath, [main, ...args], environment, cwd);
 }
 
-/** Runs a bash command line in which `danube` invokes the CLI. */
+/** Runs a bash command line in which `danube-js` invokes the CLI. */
 export function shell(line: string, environment: Record<string, string> = {}): Promise<CommandResult> {
-  const { child, ended } = startProgram("bash", ["-c", `danube() { "$NODE" "$MAIN" "$@"; }\n${line}`], {
+  const { child, ended } = startProgram("bash", ["-c", `danube-js() { "$NODE" "$MAIN" "$@"; }\n${line}`], {
     NODE: process.execPath,
     MAIN: main,
     ...environment,

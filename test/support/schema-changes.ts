@@ -178,7 +178,7 @@ export async function expectDeployments(
   if (kind === "breaking") {
     const refusal = await deploy(after(subject));
     expect(refusal).toContain(field);
-    expect(refusal).toContain(`danube schema compatibility ${subject} none`);
+    expect(refusal).toContain(`danube-js schema compatibility ${subject} none`);
     expect(await schemas.versions(subject)).toHaveLength(1);
     await schemas.setCompatibility(subject, "none");
   }

@@ -2,7 +2,6 @@ import { parseArgs } from "node:util";
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import type { Command, CommandGroup } from "../command.ts";
 import { applyContext } from "../contexts.ts";
-import { resolveAliases } from "../official-cli.ts";
 import { namedPositions } from "../position.ts";
 
 /**
@@ -10,7 +9,7 @@ import { namedPositions } from "../position.ts";
  * an empty array if the brokers do not respond within a second.
  */
 export async function completeNames(root: CommandGroup, line: string): Promise<string[]> {
-  const args = resolveAliases(line.trimStart().split(/\s+/).slice(1, -1));
+  const args = line.trimStart().split(/\s+/).slice(1, -1);
   let command: Command | CommandGroup | undefined = root;
   while (command && "commands" in command) {
     const next: CommandGroup["commands"][string] | undefined = command.commands[args.shift() ?? ""];

@@ -15,7 +15,7 @@ interface DumpedMessage extends Pick<Line, "time"> {
   readonly payloadBase64?: unknown;
 }
 
-/** Parses a line of `danube consume --json` output back into a message. */
+/** Parses a line of `danube-js consume --json` output back into a message. */
 export function parseDumpLine(line: Line): Line {
   if (line.problem) {
     return line;
@@ -46,7 +46,7 @@ export function parseDumpLine(line: Line): Line {
       attributes: attributes as Record<string, string>,
     };
   } catch (cause) {
-    const problem = new Error(`expected danube consume --json output: ${(cause as Error).message}`, { cause });
+    const problem = new Error(`expected danube-js consume --json output: ${(cause as Error).message}`, { cause });
     return { ...line, problem };
   }
 }
@@ -70,7 +70,7 @@ function payloadOf({ payload, payloadBase64 }: DumpedMessage, text: string): Uin
   return Buffer.from(typeof payload === "string" ? payload : memberText(text, ["payload"]));
 }
 
-/** Whether a line looks like `danube consume --json` output. */
+/** Whether a line looks like `danube-js consume --json` output. */
 export function isDumpLine(line: string): boolean {
   const parts = ['"producer":', '"attributes":{', '"payload'];
   return line.startsWith('{"topic":"/') && parts.every((part) => line.includes(part));

@@ -69,7 +69,7 @@ export interface SchemaContext {
   schemas: Pick<Schemas, "latest" | "get" | "subjects">;
   /** Prints a notice for the user. */
   log(text: string): void;
-  /** Whether the lines were written by `danube consume --json`. */
+  /** Whether the lines were written by `danube-js consume --json`. */
   isDump?: boolean;
 }
 

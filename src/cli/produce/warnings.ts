@@ -45,7 +45,7 @@ export function createLineChecker(
       isArray = isJsonLine && /^\s*\[\s*\{/.test(decodeLatin1(data.subarray(0, 100)));
       if (isJsonLine && isDumpLine(decodeLatin1(data))) {
         log(
-          `${name} contains danube consume --json output, which is read as ordinary lines; use --format messages to send the original messages`,
+          `${name} contains danube-js consume --json output, which is read as ordinary lines; use --format messages to send the original messages`,
         );
       }
     },

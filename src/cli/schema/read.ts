@@ -109,7 +109,7 @@ export const topic: WithSummary<Command> = {
     name: "schema topic",
     arguments: ["TOPIC"],
     description: `Print the schema of a topic: the latest version of its subject or, before Danube 0.6, the schema stored with the topic.
-Use \`danube schema policy\` to see how the broker handles messages without that schema.
+Use \`danube-js schema policy\` to see how the broker handles messages without that schema.
 
 ${outputHelp}`,
     options: registryOptions,

@@ -32,7 +32,7 @@ export const attach: WithSummary<Command> = {
 
 ${policyHelp}
 
-  danube schema attach /default/baskets basket-value --policy enforce`,
+  danube-js schema attach /default/baskets basket-value --policy enforce`,
     options: {
       policy: {
         type: "string",
@@ -64,7 +64,7 @@ export const policy: WithSummary<Command> = {
 
 ${policyHelp}
 
-  danube schema policy /default/baskets enforce --payload-validation on`,
+  danube-js schema policy /default/baskets enforce --payload-validation on`,
     options: { ...payloadOption, ...registryOptions },
     async run(values, [topic = "", policyArg]) {
       const newPolicy = parseChoice("POLICY", policyArg, policies);

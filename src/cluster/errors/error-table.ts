@@ -252,7 +252,7 @@ function classifierFromRules<C extends string>(table: readonly ErrorRule<C>[]): 
 
 /** Only a call that creates a topic needs the namespace to exist. */
 function namespaceHint(call: string, topic: string): string | undefined {
-  const command = shellCommand("danube namespaces create", topic.split("/").slice(1, 2));
+  const command = shellCommand("danube-js namespaces create", topic.split("/").slice(1, 2));
   return call.startsWith("Create") ? `create it with \`${command}\`` : undefined;
 }
 

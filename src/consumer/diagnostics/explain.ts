@@ -11,7 +11,7 @@ import type { Explanation, SubscriptionStatus } from "../subscription.ts";
 const queryTimeoutMs = 3_000;
 const feature: FeatureRequirement = {
   name: "subscription diagnosis",
-  alternative: "use `danube subscriptions backlog` to read the broker metrics instead",
+  alternative: "use `danube-js subscriptions backlog` to read the broker metrics instead",
 };
 
 /** See `Subscription.explain`. */

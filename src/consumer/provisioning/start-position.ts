@@ -13,7 +13,7 @@ const apiHint = " or createProducer({ subscriptions })";
 const details = { options: ["from"], apiHint };
 const feature: FeatureRequirement = {
   name: '"from"',
-  alternative: `alternatively, create the subscription before publishing, with \`danube subscriptions create\`${apiHint}`,
+  alternative: `alternatively, create the subscription before publishing, with \`danube-js subscriptions create\`${apiHint}`,
   details,
 };
 

@@ -52,7 +52,7 @@ export class TemporarySubscription {
       this.#created.length > 0 ? await deleteSubscription(this.#cluster, this.#options, this.#created) : undefined;
     const reason = failure?.message ?? this.#reasonToKeep;
     if (reason !== undefined) {
-      const fix = `delete it with \`${shellCommand("danube subscriptions unsubscribe", [topic, subscription])}\``;
+      const fix = `delete it with \`${shellCommand("danube-js subscriptions unsubscribe", [topic, subscription])}\``;
       this.#cluster.events.warn("SUBSCRIPTION_LEFT", `temporary subscription was not deleted (${reason}); ${fix}`);
     }
   }

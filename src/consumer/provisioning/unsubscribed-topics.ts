@@ -37,7 +37,7 @@ export function watchUnsubscribedTopics(
       .catch(() => undefined);
     if (!subscriptions?.length) {
       const apiHint = " or createProducer({ subscriptions: [{ name }] })";
-      const command = shellCommand("danube subscriptions create", [topic, "NAME"]);
+      const command = shellCommand("danube-js subscriptions create", [topic, "NAME"]);
       const fix = `create a subscription before publishing, with \`${command}\`${apiHint}`;
       const message = `new topic ${topic} has no known subscriptions, and subscriptions created later will not receive messages published now; ${fix}`;
       events.warn("SUBSCRIPTION_MISSING", message, { apiHint });

@@ -208,7 +208,7 @@ function allowWholeLimit(watched: Watched): void {
   watched.importRun = 0;
 }
 
-/** The temporary subscriptions of `danube consume` and of automatic repair only watch the topic. */
+/** The temporary subscriptions of `danube-js consume` and of automatic repair only watch the topic. */
 function isOnlooker(name: string): boolean {
   return name.startsWith("danube-consume-");
 }

@@ -301,5 +301,5 @@ test("prints the results and errors of admin commands when run as a child proces
   });
   const { code, stderr } = await run(["topics", "create", "/none/a", "--reliable", "--admin", broker.adminUrl]);
   expect(code).toBe(1);
-  expect(stderr).toMatch(/^danube: NAMESPACE_NOT_FOUND: .*danube namespaces create/);
+  expect(stderr).toMatch(/^danube: NAMESPACE_NOT_FOUND: .*danube-js namespaces create/);
 });

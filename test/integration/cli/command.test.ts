@@ -168,7 +168,7 @@ test("--version matches the npm and JSR package versions", async () => {
 
 describe("usage errors", () => {
   test.each<[string, string[], string]>([
-    ["a missing command", [], "danube COMMAND"],
+    ["a missing command", [], "danube-js COMMAND"],
     ["an unknown command", ["prodcue"], "unknown command prodcue; did you mean produce?"],
     ["an unknown subcommand", ["schema", "gte"], "unknown command schema gte; did you mean schema get?"],
     ["a command name from other tools", ["publish"], "did you mean produce?"],
@@ -197,18 +197,18 @@ describe("usage errors", () => {
     expect(stdout + stderr).toContain(text);
     if (args.length > 0) {
       expect(stdout).toBe("");
-      expect(stderr).toMatch(/^danube: .*\nRun `danube .*--help` for usage\n$/);
+      expect(stderr).toMatch(/^danube: .*\nRun `danube-js .*--help` for usage\n$/);
     }
   });
 });
 
 describe("help", () => {
   test.each([["--help"], ["help"], ["produce --help"], ["help schema register"], ["quickstart -h"], ["broker --help"]])(
-    "danube %s prints help and exits 0",
+    "danube-js %s prints help and exits 0",
     async (args) => {
       const { code, stdout, stderr } = await run(args.split(" "));
       expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
-      expect(stdout).toMatch(/^danube /);
+      expect(stdout).toMatch(/^danube-js /);
     },
   );
 });

@@ -484,7 +484,7 @@ describe("exit code 2", () => {
   test("suggests the subcommand's --help option", async () => {
     const { code, stdout, stderr } = await schema(["register", "a"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
-    expect(stderr).toMatch(/^danube: --type is required.*\nRun `.*danube schema register --help`/);
+    expect(stderr).toMatch(/^danube: --type is required.*\nRun `.*danube-js schema register --help`/);
   });
 
   test.each(["publish", "constructor"])("rejects the unknown subcommand %s", async (name) => {
@@ -494,7 +494,10 @@ describe("exit code 2", () => {
   });
 
   test("prints the help when the subcommand is missing", async () => {
-    expect(await run(["schema"])).toMatchObject({ code: 2, stdout: expect.stringMatching(/^danube schema COMMAND/) });
+    expect(await run(["schema"])).toMatchObject({
+      code: 2,
+      stdout: expect.stringMatching(/^danube-js schema COMMAND/),
+    });
   });
 });
 
@@ -514,7 +517,7 @@ describe("help", () => {
   test.each(Object.entries(group.commands))(
     "documents the subcommand schema %s in the help",
     (name, { help, summary }) => {
-      expect(help).toMatch(new RegExp(`^danube schema ${name}\\b`));
+      expect(help).toMatch(new RegExp(`^danube-js schema ${name}\\b`));
       expect(group.help).toMatch(new RegExp(`^ {2}${name} +${summary}$`, "m"));
       expect(Math.max(...help.split("\n").map((line) => line.length))).toBeLessThanOrEqual(120);
     },

@@ -26,7 +26,7 @@ const conflict = (fix: string) => ({ code: "TOPIC_CONFLICT", message: expect.str
 
 test.each([
   [`produce ${plain} -m x --partitions 2`, "omit --partitions to use the existing layout, or use another name"],
-  [`produce ${split} -m x --partitions 4`, "add partitions with `danube topics create` (this changes"],
+  [`produce ${split} -m x --partitions 4`, "add partitions with `danube-js topics create` (this changes"],
   [`topics create ${plain} --reliable --partitions 2`, "omit --partitions"],
   [`topics create ${split} --reliable`, "set --partitions to 3"],
   [`consume ${plain} --partition 0`, "remove the partition selection"],
@@ -34,7 +34,7 @@ test.each([
   [`consume ${plain} --from 5`, "use an offset of at most 0"],
   [`consume ${split} --partition 0 --from 0`, "start from a time or from the beginning"],
   ["namespaces delete default --yes", "delete its topics first"],
-])("danube %s prints the fix", async (command, fix) => {
+])("danube-js %s prints the fix", async (command, fix) => {
   const environment = { DANUBE_URL: broker.urls.join(), DANUBE_ADMIN_URL: broker.adminUrl };
   const { code, stderr } = await run(command.split(" "), "", environment);
   expect(stderr).toContain("TOPIC_CONFLICT");

@@ -73,7 +73,7 @@ test.each([
   "broker --port=0 --faults=%",
   "broker --port=0 --generation=%",
   "bench --rate=%",
-])("danube %s does not print the secret", { timeout: 30_000 }, async (line) => {
+])("danube-js %s does not print the secret", { timeout: 30_000 }, async (line) => {
   const { broker } = await createFixture();
   const { code, stdout, stderr } = await run(line.replace("%", secret).split(" "), "", { DANUBE_URL: broker.adminUrl });
   expect([code, stdout + stderr]).toEqual([2, expect.not.stringContaining(secret)]);

@@ -25,7 +25,7 @@ test("a warning quotes the name in its command", async () => {
   const subscription = await setup.danube.subscribe({ topic, subscription: "billing #2", temporary: true });
   await subscription.close();
   expect(setup.warnings.get("SUBSCRIPTION_LEFT")).toContain(
-    `\`danube subscriptions unsubscribe ${topic} 'billing #2'\``,
+    `\`danube-js subscriptions unsubscribe ${topic} 'billing #2'\``,
   );
 });
 

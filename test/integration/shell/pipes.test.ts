@@ -14,11 +14,13 @@ test("round-trips arbitrary bytes through produce and consume --raw", async () =
   const copy = await mkdtemp(join(tmpdir(), "danube-consume-"));
   await writeFile(join(copy, "in"), input);
   const lines = input.toString("latin1").split("\n").length - 1;
-  const ended = shell(`danube consume ${topic} --raw --count ${lines} > ${copy}/out`, environment());
+  const ended = shell(`danube-js consume ${topic} --raw --count ${lines} > ${copy}/out`, environment());
   await subscribed(topic);
-  expect(await shell(`danube produce ${topic} --encoding binary --quiet < ${copy}/in`, environment())).toMatchObject({
-    code: 0,
-  });
+  expect(await shell(`danube-js produce ${topic} --encoding binary --quiet < ${copy}/in`, environment())).toMatchObject(
+    {
+      code: 0,
+    },
+  );
   expect((await ended).code).toBe(0);
   expect((await readFile(join(copy, "out"))).equals(input)).toBe(true);
   await rm(copy, { recursive: true });
@@ -27,7 +29,7 @@ test("round-trips arbitrary bytes through produce and consume --raw", async () =
 test("copies binary payloads, keys and attributes between topics through a pipe", async () => {
   const [topic, copy] = [await newTopic(), await newTopic()];
   const ended = shell(
-    `danube consume ${topic} --subscription copy --count 3 --json | danube produce ${copy} --format messages`,
+    `danube-js consume ${topic} --subscription copy --count 3 --json | danube-js produce ${copy} --format messages`,
     environment(),
   );
   await subscribed(topic);
@@ -54,7 +56,7 @@ describe("consume with a pipe as standard output", () => {
     "exits quietly when the downstream command exits: %s",
     async (reader) => {
       const topic = await newTopic();
-      const consumeCommand = `danube consume ${topic} --subscription work`;
+      const consumeCommand = `danube-js consume ${topic} --subscription work`;
       await shell(`${consumeCommand} --for 1ms`, environment());
       const jobs = Array.from({ length: 12 }, (_, i) => `job ${i}`);
       for (const job of jobs) {
@@ -73,7 +75,7 @@ describe("consume with a pipe as standard output", () => {
 
   test("does not block on a message that exceeds the pipe, after the downstream command has exited", async () => {
     const topic = await newTopic();
-    const consumeCommand = `danube consume ${topic} --subscription work --quiet`;
+    const consumeCommand = `danube-js consume ${topic} --subscription work --quiet`;
     await shell(`${consumeCommand} --for 1ms`, environment());
     const large = "x".repeat(200_000);
     for (const payload of ["small", large]) {
@@ -85,7 +87,7 @@ describe("consume with a pipe as standard output", () => {
 
   test("exits although an idle consumer writes to the same pipe", async () => {
     const topics = [await newTopic(), await newTopic()];
-    const consumeCommands = topics.map((topic) => `danube consume ${topic} --subscription work --quiet`);
+    const consumeCommands = topics.map((topic) => `danube-js consume ${topic} --subscription work --quiet`);
     const ended = shell(`{ ${consumeCommands.join(" & ")}; wait; } | head -n 2`, environment());
     for (const topic of topics) {
       await subscribed(topic);
@@ -98,7 +100,7 @@ describe("consume with a pipe as standard output", () => {
     const topic = await newTopic();
     const sign = join(tmpdir(), `danube-read-${process.pid}`);
     const reader = `while [ ! -e ${sign} ]; do sleep 0.1; done; rm ${sign}`;
-    const ended = shell(`set -o pipefail; danube consume ${topic} -q | { ${reader}; }`, environment());
+    const ended = shell(`set -o pipefail; danube-js consume ${topic} -q | { ${reader}; }`, environment());
     await subscribed(topic);
     await writeFile(sign, "");
     expect(await ended).toMatchObject({ code: 0, stderr: "" });
@@ -107,7 +109,7 @@ describe("consume with a pipe as standard output", () => {
 
   test("exits after the --for duration even if the pipe is never read", async () => {
     const topic = await newTopic();
-    const consumeCommand = `danube consume ${topic} --subscription work --quiet`;
+    const consumeCommand = `danube-js consume ${topic} --subscription work --quiet`;
     const ended = shell(`{ ${consumeCommand} --for 2s; echo "ended with $?" >&2; } | sleep 8`, environment());
     await subscribed(topic);
     await broker.publish(topic, "one");
@@ -129,7 +131,7 @@ test("copies messages and their metadata to another cluster", async () => {
       ["", "\ufeffa\r\n", Uint8Array.of(0xff, 0)].map((payload) => send(payload, { attributes: { a: "\n" } })),
     );
   }
-  const copy = `danube consume ${topic} -b ${from.broker.urls} --from beginning --until-end --json | danube produce ${topic} --endpoint ${to.broker.urls} --json -r`;
+  const copy = `danube-js consume ${topic} -b ${from.broker.urls} --from beginning --until-end --json | danube-js produce ${topic} --endpoint ${to.broker.urls} --json -r`;
   expect(await shell(`set -o pipefail; ${copy}`)).toMatchObject({ code: 0 });
   expect(to.broker.messages(topic)).toMatchObject(
     from.broker.messages(topic).map(({ payload, key, attributes, publishTime, schemaVersion }) => ({
@@ -147,7 +149,7 @@ test("copies messages and their metadata to another cluster", async () => {
 
 describe("unwritable standard output", () => {
   test("exits 1 when the disk is full", async () => {
-    const { code, stderr } = await shell("danube --help > /dev/full");
+    const { code, stderr } = await shell("danube-js --help > /dev/full");
     expect(code).toBe(1);
     expect(stderr).toMatch(/^danube: cannot write to standard output: .*ENOSPC/);
   });
@@ -156,11 +158,11 @@ describe("unwritable standard output", () => {
     const topic = await newTopic();
     const folder = await mkdtemp(join(tmpdir(), "danube-full-"));
     onTestFinished(() => rm(folder, { recursive: true }));
-    const consumeCommand = `danube consume ${topic} --subscription work --count 1 --quiet`;
+    const consumeCommand = `danube-js consume ${topic} --subscription work --count 1 --quiet`;
     await shell(`${consumeCommand} --for 1ms`, environment());
     const payload = "x".repeat(2_000);
     await broker.publish(topic, payload);
-    for (const command of [consumeCommand, "danube help produce"]) {
+    for (const command of [consumeCommand, "danube-js help produce"]) {
       const { code, stderr } = await shell(`ulimit -f 1; ${command} > ${folder}/out`, environment());
       expect(code).toBe(1);
       expect(stderr).toMatch(/^danube: cannot write to standard output: .*EFBIG/);
@@ -169,9 +171,9 @@ describe("unwritable standard output", () => {
   });
 
   test("exits 0 when the reader closes the pipe early", async () => {
-    expect(await shell("set -o pipefail; danube --help | head -n 1")).toEqual({
+    expect(await shell("set -o pipefail; danube-js --help | head -n 1")).toEqual({
       code: 0,
-      stdout: "danube COMMAND [OPTIONS]\n",
+      stdout: "danube-js COMMAND [OPTIONS]\n",
       stderr: "",
     });
   });
@@ -182,7 +184,7 @@ describe("unwritable standard error", () => {
     "publishes all lines and exits with the correct code: %s",
     async (redirect) => {
       const topic = await newTopic();
-      const produce = `danube produce ${topic} --broker ${broker.urls[0]}`;
+      const produce = `danube-js produce ${topic} --broker ${broker.urls[0]}`;
       expect(await shell(`set -o pipefail; printf 'a\\nb\\n' | ${produce} ${redirect}`)).toMatchObject({ code: 0 });
       expect(texts(topic)).toEqual(["a", "b"]);
       expect(await shell(`set -o pipefail; printf 'a\\n' | ${produce} --key-from field:2 ${redirect}`)).toMatchObject({

@@ -41,14 +41,14 @@ function brokenLinks(pages: readonly string[]): string[] {
   );
 }
 
-/** Checks that the `danube` commands in shell blocks use only existing options. */
+/** Checks that the `danube-js` commands in shell blocks use only existing options. */
 async function commands(): Promise<void> {
   const blocks = pages().flatMap((page) => blocksOf(page, "sh").map(({ code }) => code));
   const lines = [
     ...blocks
       .join("")
       .matchAll(
-        /(?:\bdanube|@danube-messaging\/client) (produce|consume|bench|broker|quickstart|(?:schema|topics|subscriptions|namespaces|dead-letters) \w+)\b([^#|\n]*)/g,
+        /(?:\bdanube-js|@danube-messaging\/client) (produce|consume|bench|broker|quickstart|(?:schema|topics|subscriptions|namespaces|dead-letters) \w+)\b([^#|\n]*)/g,
       ),
   ];
   const mismatches: string[] = [];

@@ -1,4 +1,4 @@
-// Runs the `danube` commands of a shell block in the docs.
+// Runs the `danube-js` commands of a shell block in the docs.
 
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -29,7 +29,7 @@ export function commandsOf({ code }: Block): string[] {
   return code
     .replaceAll(/ +#.*$/gm, "")
     .split(/(?<![|&\\])\n/)
-    .filter((line) => /(^|\|)\s*danube (produce|consume|schema|topics|subscriptions|namespaces) /.test(line));
+    .filter((line) => /(^|\|)\s*danube-js (produce|consume|schema|topics|subscriptions|namespaces) /.test(line));
 }
 
 /** Makes a command end soon, without a terminal or other tools. */
@@ -39,7 +39,7 @@ function unattended(command: string): string {
     .replace(/\| jq .*/, "")
     .replace(/--(for|idle) \w+/, "--$1 1s")
     .replace(/(topics|namespaces|schema) delete|subscriptions unsubscribe/, "$& --yes");
-  return /--(for|idle|until-end)\b/.test(line) ? line : line.replace("danube consume", "$& --for 1s");
+  return /--(for|idle|until-end)\b/.test(line) ? line : line.replace("danube-js consume", "$& --for 1s");
 }
 
 export async function runCommands(broker: EmbeddedBroker, folder: string, block: Block): Promise<void> {

@@ -17,7 +17,7 @@ const docsPort = "listen(8080)";
 export const fedAttribute = "fed-by-test";
 
 /**
- * Whether a block is a complete program: it is self-contained, or uses the URL of `danube broker`. The recipes need a
+ * Whether a block is a complete program: it is self-contained, or uses the URL of `danube-js broker`. The recipes need a
  * request, which recipes.test.ts sends.
  */
 const isProgram = ({ name, code }: Block) =>

@@ -279,7 +279,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
       const PATH = [dirname(executable), process.env["PATH"]].join(delimiter);
       const taskEnv = { ...env, PATH, DANUBE_URL: broker.urls.join() };
       const danube = (command: string) =>
-        succeeds(run(executable, ["task", "danube", ...command.split(" ")], { cwd: project, env: taskEnv }));
+        succeeds(run(executable, ["task", "danube-js", ...command.split(" ")], { cwd: project, env: taskEnv }));
       const schema = { type: "record", name: "Order", fields: [{ name: "id", type: "int" }] };
       writeFileSync(join(project, "order.avsc"), JSON.stringify(schema));
       writeFileSync(join(project, "orders.jsonl"), '{"id":7}');

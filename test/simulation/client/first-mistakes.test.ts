@@ -9,7 +9,7 @@ scenario.each([undefined, 2])(
   async (sim, partitions) => {
     const { danube } = await setUp(sim);
     await danube.createProducer({ topic, partitions });
-    const advice = failure("DISPATCH_MISMATCH", /another name.*`danube topics delete \/default\/orders`/);
+    const advice = failure("DISPATCH_MISMATCH", /another name.*`danube-js topics delete \/default\/orders`/);
     await expect(danube.createProducer({ topic, partitions, dispatch: "reliable" })).rejects.toMatchObject(advice);
     await expect(danube.createProducer({ topic, subscriptions: [{ name: "billing" }] })).rejects.toMatchObject(advice);
   },
@@ -18,7 +18,7 @@ scenario.each([undefined, 2])(
 scenario("NAMESPACE_NOT_FOUND names the command that creates the namespace", async (sim) => {
   const { danube, admin } = await setUp(sim);
   const topic = "/farm/seeds";
-  const advice = failure("NAMESPACE_NOT_FOUND", /`danube namespaces create farm`/);
+  const advice = failure("NAMESPACE_NOT_FOUND", /`danube-js namespaces create farm`/);
   await expect(danube.createProducer({ topic })).rejects.toMatchObject(advice);
   await expect(danube.createProducer({ topic, create: { intent: "task_queue" } })).rejects.toMatchObject(advice);
   await expect(admin.topics.create(topic, { dispatch: "reliable" })).rejects.toMatchObject(advice);

@@ -13,7 +13,7 @@ async function helpOf(name: string, listed: WithSummary | CommandGroup): Promise
 }
 
 test("the help of every command starts with the command name and fits in 80 columns", async () => {
-  const all = await helpOf("danube", rootCommand);
+  const all = await helpOf("danube-js", rootCommand);
   expect(all.length).toBeGreaterThan(20);
   for (const [name, help] of all) {
     expect(help.startsWith(name), name).toBe(true);

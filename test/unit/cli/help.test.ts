@@ -8,7 +8,7 @@ const calls: unknown[] = [];
 const example = defineCommand({
   name: "schema copy",
   arguments: ["FROM", "[TO]"],
-  description: "Copies a schema.\nThis is on the same line.\n\n  danube schema copy a b",
+  description: "Copies a schema.\nThis is on the same line.\n\n  danube-js schema copy a b",
   options: {
     type: { type: "string", short: "t", value: "TYPE", help: "what it is", choices: ["avro", "json"] },
     from: { type: "string", value: "WHERE", help: "where it is", forms: { "file:NAME": "in a file" }, heading: "More" },
@@ -18,11 +18,11 @@ const example = defineCommand({
 });
 
 test("generates help from the option table, wrapped to 80 columns", () => {
-  expect(example.help).toBe(`danube schema copy FROM [TO]
+  expect(example.help).toBe(`danube-js schema copy FROM [TO]
 
 Copies a schema. This is on the same line.
 
-  danube schema copy a b
+  danube-js schema copy a b
 
   -t, --type TYPE          what it is: avro, json
 
@@ -44,8 +44,8 @@ test("passes parsed options and arguments to run()", async () => {
 });
 
 test.each<[string[], string]>([
-  [[], "missing argument FROM; usage: danube schema copy FROM [TO]"],
-  [["a", "b", "c"], "unexpected argument: expected at most 2, received 3; usage: danube schema copy FROM [TO]"],
+  [[], "missing argument FROM; usage: danube-js schema copy FROM [TO]"],
+  [["a", "b", "c"], "unexpected argument: expected at most 2, received 3; usage: danube-js schema copy FROM [TO]"],
   [["a", "--type", "xml"], "--type must be one of avro, json"],
   [["a", "--tpye", "avro"], "unknown option --tpye; did you mean --type?"],
   [["a", "--type"], "--type requires a value"],

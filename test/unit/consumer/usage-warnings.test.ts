@@ -104,7 +104,7 @@ describe("timed warnings", () => {
     };
     await send(3);
     const hint =
-      'its subscription "dead-letters" keeps the dead letters for "danube dead-letters replay", and reading it removes them';
+      'its subscription "dead-letters" keeps the dead letters for "danube-js dead-letters replay", and reading it removes them';
     expect(warnings.splice(0)).toEqual([expect.stringMatching(/Error: boom.* was dead-lettered to \/default\/dead; /)]);
     expect(log.warnings()[0]?.message).toContain(hint);
     expect(log.warnings()[0]?.message).toContain("keep only 256");

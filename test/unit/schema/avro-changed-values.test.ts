@@ -157,7 +157,7 @@ test("a wrapper of a JSON encoding decodes the messages of another version, even
   expect(await decode?.(base.encode({ day: 1 }))).toEqual([{ day: "1970-01-02" }]);
 });
 
-test("danube consume does not print the amount of Avro's JSON with another scale", () => {
+test("danube-js consume does not print the amount of Avro's JSON with another scale", () => {
   const amount = (scale: number) =>
     JSON.stringify(record("R", { name: "a", type: { type: "bytes", logicalType: "decimal", precision: 9, scale } }));
   const decode = createAvroTextDecoder("s", amount(3)).decodeWith?.(amount(2));

@@ -85,7 +85,7 @@ export class LagStopsSubscription implements Workaround {
     if (!isExplained && messages.ledger.idleMs() >= idleThresholdMs) {
       const problem = `subscription ${options.subscription} may be stalled: it is receiving no messages although ${options.topicName} has ${lag} newer message(s)`;
       const cause = "Danube 0.17 stops delivering to subscriptions that are more than 256 messages behind";
-      const fix = `unload the topic (danube topics unload), or upgrade to Danube 0.18 or later; ${unloadCaution}`;
+      const fix = `unload the topic (danube-js topics unload), or upgrade to Danube 0.18 or later; ${unloadCaution}`;
       this.suspicion = { code: "SUBSCRIPTION_SUSPECT", message: `${problem} (${cause}); ${fix}` };
     }
   }

@@ -77,7 +77,7 @@ export class NewSubscriptionWaitsForPublish implements Workaround {
 function blockedSuspicion({ topicName, subscription }: SessionView["options"]): Suspicion {
   const problem = `subscription ${subscription} on ${topicName} is blocked on the broker, so this consumer cannot connect`;
   const idleHint = "on an idle topic, the next publish unblocks it";
-  const command = shellCommand("danube subscriptions unsubscribe", [topicName, subscription]);
+  const command = shellCommand("danube-js subscriptions unsubscribe", [topicName, subscription]);
   const fix = `if publishing is stalled too, close its other consumers and run \`${command}\`, which deletes its backlog`;
   const fallback =
     'if the broker refuses, restart it (see "Unblock a partition" in docs/recovery.md); do not unload the topic, which can leave this and other topics without an owner';

@@ -215,7 +215,7 @@ describe("usage errors", () => {
   test("exits 2 and suggests produce --help", async () => {
     const { code, stdout, stderr } = await produce(newTopic(), ["--key-from", "json:"], ["x"]);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
-    expect(stderr).toMatch(/^danube: --key-from json: .*\nRun `danube produce --help` for usage/);
+    expect(stderr).toMatch(/^danube: --key-from json: .*\nRun `danube-js produce --help` for usage/);
   });
 });
 

@@ -431,7 +431,7 @@ describe("consume --json output as input", () => {
   });
 
   test.each([
-    ["no JSON", "expected danube consume --json output: invalid JSON"],
+    ["no JSON", "expected danube-js consume --json output: invalid JSON"],
     ["{}", "missing payload"],
     ["null", "missing payload"],
     ['{"key":5,"payload":"x"}', "the key must be a string"],

@@ -1,4 +1,4 @@
-// Runs `danube produce` on a file, against a broker that lasts as long as the importing test file.
+// Runs `danube-js produce` on a file, against a broker that lasts as long as the importing test file.
 
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
