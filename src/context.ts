@@ -1,5 +1,4 @@
 import type { Cluster } from "./cluster/cluster.ts";
-import type { Protocol } from "./protocol/protocol.ts";
 import type { RegistryClient } from "./registry/registry-client.ts";
 
 /** State shared by the producers, consumers and requesters of one client. */
@@ -11,7 +10,6 @@ export interface ClientContext {
     readonly maxMessageBytes: number;
   };
   readonly cluster: Cluster;
-  readonly protocol: Protocol;
   readonly registry: RegistryClient;
   /** Aborts when `close()` starts closing the producers. Until then, running handlers may use the whole client. */
   readonly closing: AbortSignal;

@@ -4,11 +4,10 @@ import type { ConnectOptions } from "../client/options.ts";
 import { resolveSeeds, splitAddresses } from "../cluster/routing/brokers-option.ts";
 import { connect, type Danube } from "../entries/main.ts";
 import type { TlsOptions } from "../transport/transport-options.ts";
-import { generations } from "../wire/generation.ts";
 import { toCliMessage } from "./error-messages.ts";
 import { createEventReporter } from "./event-reporter.ts";
 import type { Values } from "./options.ts";
-import { parseChoice, UsageError, unreadableFileError, withUsageErrors } from "./usage.ts";
+import { UsageError, unreadableFileError, withUsageErrors } from "./usage.ts";
 
 const seedOptions = {
   broker: {
@@ -44,7 +43,7 @@ export const accessOptions = {
     value: "NAME",
     help: "host name to verify the broker's certificate against (default: the URL's host)",
   },
-  "allow-insecure": { type: "boolean", help: "allow sending the token or API key without TLS" },
+  "allow-insecure": { type: "boolean", help: "allow sending the token without TLS" },
   "map-broker": {
     type: "string",
     multiple: true,
@@ -54,16 +53,6 @@ export const accessOptions = {
 } as const;
 
 const advancedOptions = {
-  "api-key": {
-    type: "string",
-    value: "KEY",
-    help: "API key to exchange for a JWT, for Danube 0.10 and earlier (default: $DANUBE_API_KEY)",
-  },
-  protocol: {
-    type: "string",
-    value: "VERSION",
-    help: "broker protocol version: 0.4, 0.5 or 0.6 (default: auto-detect)",
-  },
   gateway: { type: "boolean", help: "treat the broker URL as a gateway and send all requests to it" },
 } as const;
 
@@ -111,16 +100,7 @@ export function resolveConnectOptions(values: ConnectionValues): ConnectOptions 
   const brokers = configuredBrokers(values) ?? ["http://127.0.0.1:6650"];
   const access = resolveAccess(values, brokers);
   resolveBrokerUrls(values, brokers, access);
-  // Flags take precedence over environment variables.
-  const token = values["api-key"] && values.token === undefined ? undefined : access.token;
-  return {
-    brokers,
-    ...access,
-    token,
-    apiKey: values["api-key"] ?? (token === undefined ? process.env["DANUBE_API_KEY"] || undefined : undefined),
-    protocol: parseChoice("protocol", values.protocol, generations),
-    gateway: values.gateway,
-  };
+  return { brokers, ...access, gateway: values.gateway };
 }
 
 /** Whether every URL says `http://`. */

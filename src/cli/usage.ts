@@ -43,16 +43,16 @@ function describeParseError({ message }: Error, options: Record<string, Partial<
 
 /** Returns the name of an unknown option or command, without a value that may be attached to it. */
 export function extractName(arg: string): string {
-  const [name = ""] = /^(?:--(?:token|api-key)|-[a-zA-Z]|(?:--)?[a-zA-Z_-]{0,24}(?![\w.+/-]))/.exec(arg) ?? [];
+  const [name = ""] = /^(?:--token|-[a-zA-Z]|(?:--)?[a-zA-Z_-]{0,24}(?![\w.+/-]))/.exec(arg) ?? [];
   return name === arg || arg[name.length] === "=" ? name : `${name}…`;
 }
 
 /** Hides a credential that became an argument of its own, as in `--token= SECRET` or `--token Bearer SECRET`. */
 export function withoutStrayCredentials(message: string, args: readonly string[]): string {
-  const strays = args.join("\0").matchAll(/--(?:token|api-key)[=\0](?:=|bearer)?\0([^\0-][^\0]*)/gi);
+  const strays = args.join("\0").matchAll(/--token[=\0](?:=|bearer)?\0([^\0-][^\0]*)/gi);
   // Library errors may truncate a value, so match on its beginning.
   return [...strays].some(([, stray = ""]) => message.includes(stray.slice(0, 16)))
-    ? "unexpected argument after --token or --api-key; pass the credential as one word"
+    ? "unexpected argument after --token; pass the credential as one word"
     : message;
 }
 

@@ -10,7 +10,6 @@ import type { Schemas } from "../registry/schemas.ts";
 import type { CancelOptions } from "../requester/cancel.ts";
 import type { Requester, RequesterOptions } from "../requester/types.ts";
 import type { Schema } from "../schema/schema.ts";
-import type { Generation } from "../wire/generation.ts";
 
 /**
  * A client for one Danube cluster. Its methods do not use `this`, so they can be destructured.
@@ -194,11 +193,6 @@ export interface Health {
 export interface DanubeStatus {
   /** Lifecycle state. Changes to `"closing"` as soon as `close()` is called. */
   state: "open" | "closing" | "closed";
-  /**
-   * The configured or detected protocol version. The client assumes the newest version until it detects a different
-   * one. See `ConnectOptions.protocol`.
-   */
-  protocol: Generation;
   /** The connections that are open or being opened. */
   connections: ConnectionStatus[];
   /** The last known broker for each topic or partition. */

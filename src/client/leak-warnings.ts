@@ -32,12 +32,12 @@ let clients: WeakRef<TrackedClient>[] = [];
 let countClientsAt = clientLeakThreshold;
 
 export function createLeakWarnings(
-  { seeds, token, apiKey }: ResolvedOptions,
+  { seeds, token }: ResolvedOptions,
   events: EventLog,
   status: () => DanubeStatus,
 ): LeakWarnings {
   // Token functions are usually recreated for each client, so they cannot be compared.
-  const credentials = typeof token === "function" ? "a function" : (token ?? apiKey);
+  const credentials = typeof token === "function" ? "a function" : token;
   const client: TrackedClient = { brokers: seeds.join(), credentials, status };
   let hasConnected = false;
   let uncountedProducers = 0;

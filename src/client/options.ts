@@ -21,7 +21,6 @@ import type { ProducerCache } from "../producer/cache/snapshot.ts";
 import { tlsOptionNames } from "../transport/dial/check-tls.ts";
 import { type TransportFactory, type TransportName, transportNames } from "../transport/select-transport.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
-import { type Generation, generations } from "../wire/generation.ts";
 import type { Telemetry, TelemetryOptions } from "./telemetry.ts";
 
 /** Options for {@link connect}. Only `brokers` is required. */
@@ -64,8 +63,7 @@ export interface ConnectOptions {
   proxy?: string | undefined;
   /**
    * The JWT to send with every call, or a function that returns the JWT. The function can also return an
-   * {@link ExpiringToken} to specify the expiry time. The token is sent in the `authorization: Bearer …` header. For
-   * Danube 0.10 and earlier, the `Bearer` prefix is omitted.
+   * {@link ExpiringToken} to specify the expiry time. The token is sent in the `authorization: Bearer …` header.
    *
    * The client caches the function's result. It refreshes the token 5 s before expiry, and when a broker responds with
    * `UNAUTHENTICATED`. Concurrent calls share one refresh. If a refresh fails, the client uses the old token until it
@@ -80,26 +78,7 @@ export interface ConnectOptions {
    * admin call does not retry a function that hangs. The client follows no HTTP redirects, which could leak the token.
    */
   token?: TokenSource | undefined;
-  /**
-   * API key to use instead of `token` with Danube 0.10 and earlier. The client exchanges the key for a JWT. The JWT is
-   * cached for one hour, or until a broker responds with `UNAUTHENTICATED`. With Danube 0.11 or later, calls that use
-   * an API key fail with `UNSUPPORTED`.
-   *
-   * The key is sent only to the URLs in `brokers`.
-   */
-  apiKey?: string | undefined;
-  /**
-   * The protocol version to use. Each version is named after the Danube release that introduced it:
-   *
-   * - `"0.4"`: the `CreateProducer` request contains the schema and the retention settings.
-   * - `"0.5"`: the `CreateProducer` request contains the schema, but no retention settings.
-   * - `"0.6"`: schemas are stored in the schema registry. All later releases use this version.
-   *
-   * If this option is set, calls to brokers that use a different version fail with `PROTOCOL`. Otherwise, the client
-   * detects the version whenever a broker cannot decode a `CreateProducer` request. Default: automatic detection.
-   */
-  protocol?: Generation | undefined;
-  /** Allows the client to send `token` or `apiKey` over unencrypted connections to remote hosts. Default: `false`. */
+  /** Allows the client to send `token` over unencrypted connections to remote hosts. Default: `false`. */
   allowInsecure?: boolean | undefined;
   /**
    * The name of a built-in transport, or a function that creates a Connect transport for a broker URL. A custom
@@ -146,7 +125,7 @@ export interface ConnectOptions {
    */
   backoff?: BackoffOptions | Backoff | undefined;
   /**
-   * Maximum size of an encoded message, in bytes. The default matches the limit in Danube 0.15.1 and earlier.
+   * Maximum size of an encoded message, in bytes. The default matches the brokers' limit.
    * Default: 4,194,304.
    */
   maxMessageBytes?: number | undefined;
@@ -167,7 +146,7 @@ export interface ConnectOptions {
    * - After `next`: the call's own result applies, and a success warns with `INTERCEPTOR_FAILED`. If a send was
    *   repeated, a failure with an unknown outcome outweighs the other failures.
    * - After `next` failed with `Unauthenticated`: the call is retried as `"not-sent"`. It fails instead if the client
-   *   has its own `token` or `apiKey`, or if the error wraps or quotes that status, or has one of the five codes above.
+   *   has its own `token`, or if the error wraps or quotes that status, or has one of the five codes above.
    * - After a subscription's stream has opened: the client warns, and reopens the stream, so that no message bypasses
    *   the interceptors. A non-reliable topic loses the messages in flight.
    *
@@ -189,7 +168,6 @@ export interface ConnectOptions {
 
 /** {@link ConnectOptions} after validation, with defaults applied. */
 export interface ResolvedOptions extends ClusterOptions {
-  protocol: Generation | undefined;
   transport: TransportName | TransportFactory;
   maxMessageBytes: number;
   /** Validated by the builds that read metrics. */
@@ -198,7 +176,7 @@ export interface ResolvedOptions extends ClusterOptions {
   telemetry: Telemetry | undefined;
 }
 
-/** The gRPC message size limit of Danube 0.15.1 and earlier, which is tonic's default. */
+/** The gRPC message size limit of a broker, which is tonic's default. */
 export const brokerMessageLimit = 4_194_304;
 
 /** The argument of `connect`. */
@@ -216,8 +194,6 @@ export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
     tls,
     proxy,
     token,
-    apiKey,
-    protocol,
     allowInsecure = false,
     transport = "auto",
     gateway = false,
@@ -238,8 +214,6 @@ export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
     tls,
     proxy,
     token,
-    apiKey,
-    protocol,
     allowInsecure,
     transport,
     gateway,
@@ -272,20 +246,11 @@ export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
       throw optionError("token", `must be ${tokenRequirements}`);
     }
   }
-  if (apiKey !== undefined) {
-    checkNonEmptyString("apiKey", apiKey);
-    if (token !== undefined) {
-      throw optionError("apiKey", 'and "token" are mutually exclusive', "token");
-    }
-  }
   if (cache !== undefined && typeof cache?.open !== "function") {
     throw optionError("cache", "must be created with cacheIn()");
   }
   if (telemetry !== undefined && typeof telemetry?.instrument !== "function") {
     throw optionError("telemetry", 'must have an "instrument" method; use openTelemetry()');
-  }
-  if (protocol !== undefined) {
-    checkOneOf("protocol", protocol, generations);
   }
   if (tls !== undefined && typeof tls !== "function") {
     checkOptions('"tls"', tls, tlsOptionNames);
@@ -296,10 +261,9 @@ export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
     if (tls && seed.startsWith("http:")) {
       throw optionError("tls", `conflicts with the plaintext URL ${seed} in "brokers"; use https://`, "brokers");
     }
-    const secret = token !== undefined ? "token" : apiKey !== undefined ? "apiKey" : undefined;
-    if (secret && seed.startsWith("http:") && !isLoopback(seed) && !allowInsecure) {
+    if (token !== undefined && seed.startsWith("http:") && !isLoopback(seed) && !allowInsecure) {
       throw optionError(
-        secret,
+        "token",
         `would be sent to ${seed} without TLS; use https:// or set "allowInsecure"`,
         "allowInsecure",
       );

@@ -1,7 +1,5 @@
 import { createEventLog, type EventLog } from "../events.ts";
-import { latestGeneration, type ProtocolState } from "../wire/generation.ts";
 import type { TokenState } from "./auth/credentials.ts";
-import { createTokenFormat, type TokenFormat } from "./auth/token-format.ts";
 import type { LastResponses } from "./connections/last-response.ts";
 import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
@@ -20,15 +18,13 @@ export interface ClientState {
   readonly seeds: Seeds;
   readonly addressing: AddressResolver;
   readonly tokenState: TokenState;
-  readonly tokenFormat: TokenFormat;
   readonly creationState: CreationState;
   readonly newTopics: NewTopics;
   readonly failovers: FailoverRecords;
-  readonly protocolState: ProtocolState;
 }
 
 export function createClientState(options: ClusterOptions): ClientState {
-  const { onEvent, seeds, apiKey } = options;
+  const { onEvent, seeds } = options;
   const lastResponses: LastResponses = new Map();
   return {
     events: createEventLog(onEvent),
@@ -36,11 +32,8 @@ export function createClientState(options: ClusterOptions): ClientState {
     seeds: createSeeds(seeds, lastResponses),
     addressing: createAddressResolver(options),
     tokenState: { cached: undefined, recent: [] },
-    // Brokers that issue tokens for API keys expect the token without the `Bearer` prefix.
-    tokenFormat: createTokenFormat({ bare: apiKey !== undefined }),
     creationState: createCreationState(),
     newTopics: new NewTopics(),
     failovers: new Map(),
-    protocolState: { generation: latestGeneration },
   };
 }

@@ -12,7 +12,6 @@ export interface ClusterOptions {
   tls: TlsSource | undefined;
   proxy: string | undefined;
   token: TokenSource | undefined;
-  apiKey: string | undefined;
   allowInsecure: boolean;
   gateway: boolean;
   mapBrokerUrl: ((url: string) => string) | undefined;

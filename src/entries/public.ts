@@ -46,7 +46,6 @@ export type {
   HandlerFailedEvent,
   OwnerFoundEvent,
   OwnerLostEvent,
-  ProtocolFoundEvent,
   RecoveredEvent,
   RetryingEvent,
   StandbyEvent,
@@ -76,7 +75,6 @@ export type { Compatibility, RegisteredSchema, Registration } from "../registry/
 export type {
   Register,
   Schema,
-  SchemaBeforeRegistry,
   SchemaOptions,
   SchemaType,
   SchemaVersion,
@@ -94,14 +92,12 @@ export type {
 export type { StandardSchema } from "../schema/json/standard/standard-schema.ts";
 export type { InstrumentedClient, Telemetry, TelemetryOptions } from "../client/telemetry.ts";
 export type { AcknowledgedMessage, OnEnd } from "../consumer/hooks.ts";
-export type { TopicSchema } from "../protocol/dialect.ts";
 export type { Contents } from "../consumer/jobs/payload.ts";
 export type { Reply, Requester, RequesterOptions, RequestOptions } from "../requester/types.ts";
 export type { ReplyOptions } from "../consumer/message.ts";
 export type { Position } from "../admin/seek.ts";
 export type { BrokerDiagnosis } from "../cluster/operations/topic-admin.ts";
-export type { Generation } from "../wire/generation.ts";
-export type { TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "../registry/schemas.ts";
+export type { TopicSchema, TopicSchemaConfig, ValidationOptions, ValidationPolicy } from "../registry/schemas.ts";
 
 // For custom transports.
 export { CallFailure } from "../transport/call-failure.ts";

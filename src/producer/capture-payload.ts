@@ -22,8 +22,7 @@ export function capturePayload<T>(
   maxBytes: number,
 ): CapturedPayload<T> {
   const isReady = isPrepared || !schema.prepare || schema.prepare === nothingToPrepare;
-  // With `beforeRegistry`, the encoding depends on the broker's version.
-  if (isReady && !schema.beforeRegistry) {
+  if (isReady) {
     const bytes = new Uint8Array(encode(schema, payload, maxBytes));
     return { payload, bytes, size: bytes.length };
   }

@@ -6,7 +6,6 @@ import { closedError } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
 import { utf8 } from "../lib/bytes.ts";
 import { checkInteger } from "../lib/check.ts";
-import type { Protocol } from "../protocol/protocol.ts";
 import { withoutOutline } from "../schema/json/outline-link.ts";
 import { checkSubject, maxVersion, type SchemaType } from "../schema/schema.ts";
 import {
@@ -25,17 +24,16 @@ import { createTopicSchemas } from "./topic-schemas.ts";
 export interface SchemasContext {
   readonly options: { readonly createTimeoutMs: number };
   readonly cluster: Cluster;
-  readonly protocol: Protocol;
   readonly registry: RegistryClient;
   readonly closing: AbortSignal;
 }
 
 /** Creates `danube.schemas`. */
 export function createSchemas(context: SchemasContext): Schemas {
-  const { cluster, protocol, closing } = context;
+  const { cluster, closing } = context;
   const { registry, resolver } = context.registry;
   const timeoutMs = context.options.createTimeoutMs;
-  const topics = createTopicSchemas(cluster, registry, protocol);
+  const topics = createTopicSchemas(cluster, registry);
 
   /** Runs `operation` until the call times out or the client closes. */
   async function inTime<T>(name: string, operation: (signal: AbortSignal) => Promise<T>): Promise<T> {

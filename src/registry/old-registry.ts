@@ -3,23 +3,17 @@
 
 import { type GetSchemaResponse, getLatestSchema, getSchema } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { BrokerClient } from "../cluster/connections/broker-client.ts";
+import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
 import { directTarget } from "../cluster/connections/connection-pool.ts";
 import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { timeLimit } from "../lib/timeout.ts";
-import type { AbortableCallOptions } from "../protocol/dialect.ts";
 import { hasDefinition } from "../schema/schema.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import * as Code from "../wire/code.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
 
-type SendCall = <I, O>(
-  url: string,
-  rpc: RpcMethod<I, O>,
-  request: Partial<I>,
-  limits: AbortableCallOptions,
-) => Promise<O>;
+type SendCall = <I, O>(url: string, rpc: RpcMethod<I, O>, request: Partial<I>, limits: CallOptions) => Promise<O>;
 
 /** The subject that is looked up before a call that has none. It need not exist. */
 const anySubject = "any";

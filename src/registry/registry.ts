@@ -11,7 +11,6 @@ import { recover } from "../cluster/errors/recovery.ts";
 import { type DanubeError, isDanubeError } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
 import { utf8 } from "../lib/bytes.ts";
-import { isUnknownCall } from "../protocol/version-mismatch.ts";
 import { withoutOutline } from "../schema/json/outline-link.ts";
 import type { SchemaType } from "../schema/schema.ts";
 import { CallFailure } from "../transport/call-failure.ts";
@@ -64,12 +63,8 @@ export function createRegistry(cluster: Cluster): Registry {
   const call: Registry["call"] = async (rpc, request, subject, signal) => {
     const query = (url: string) => send(url, rpc, request, { timeoutMs, signal });
     const classify = (reason: unknown) => classifyRegistryError(rpc.name as RegistryCall, reason, subject);
-    // Every broker has the whole registry, so a permanent error such as "not found" applies to all brokers. The
-    // exception is a rolling upgrade, during which some brokers may not have a registry yet.
-    const isDefinitive = (reason: unknown) =>
-      isNonConnectionError(reason) &&
-      classify(reason).action === "fail" &&
-      !(reason instanceof CallFailure && isUnknownCall(reason));
+    // Every broker has the whole registry, so a permanent error such as "not found" applies to all brokers.
+    const isDefinitive = (reason: unknown) => isNonConnectionError(reason) && classify(reason).action === "fail";
     try {
       return await recover(() => seeds.query(query, isDefinitive), {
         backoff,

@@ -1,4 +1,3 @@
-import type { TopicSchema } from "../protocol/dialect.ts";
 import type { SchemaType } from "../schema/schema.ts";
 
 /** A schema definition to register or to check for compatibility. */
@@ -261,6 +260,16 @@ export interface ValidationOptions {
    * Whether the broker also applies `policy` to payloads that do not match their version's definition. Default: `false`.
    */
   payloadValidation?: boolean | undefined;
+}
+
+/** The schema assigned to a topic. */
+export interface TopicSchema {
+  /** The schema's subject in the registry. */
+  subject: string;
+  /** The schema type, such as `"avro"` or `"json_schema"`. */
+  type: SchemaType;
+  /** The schema definition. It is an empty string if the schema type does not use a definition. */
+  definition: string;
 }
 
 /** The schema settings of a topic. */

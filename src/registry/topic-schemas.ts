@@ -6,18 +6,18 @@ import {
 import type { Cluster } from "../cluster/cluster.ts";
 import { type Target, targetKey } from "../cluster/connections/connection-pool.ts";
 import { findLayout } from "../cluster/operations/find-layout.ts";
-import { retryOnOwner } from "../cluster/operations/owner-retry.ts";
 import { brokerTopicNames, partitionCount } from "../cluster/topics/partition-layout.ts";
-import { topicNotFound } from "../errors.ts";
 import { makeSerializable } from "../lib/bigint-json.ts";
 import { timeLimit } from "../lib/timeout.ts";
 import { sleep } from "../lib/timers.ts";
-import type { TopicSchema } from "../protocol/dialect.ts";
-import type { Protocol } from "../protocol/protocol.ts";
-import { isVersionMismatch } from "../protocol/version-mismatch.ts";
-import { classifyRegistryError } from "./errors.ts";
 import type { Registry } from "./registry.ts";
-import type { TopicSchemaConfig, TopicSchemaOptions, ValidationOptions, ValidationPolicy } from "./schemas.ts";
+import type {
+  TopicSchema,
+  TopicSchemaConfig,
+  TopicSchemaOptions,
+  ValidationOptions,
+  ValidationPolicy,
+} from "./schemas.ts";
 
 /** The schema settings of topics. A partitioned topic has one set, under its own name. */
 export interface TopicSchemas {
@@ -31,7 +31,7 @@ const pollMs = 20;
 /** Maximum time to wait for a change to reach the owners. One that another client overwrites never does. */
 const replicationTimeoutMs = 2_000;
 
-export function createTopicSchemas(cluster: Cluster, registry: Registry, protocol: Protocol): TopicSchemas {
+export function createTopicSchemas(cluster: Cluster, registry: Registry): TopicSchemas {
   const { brokers, ownership, attemptTimeoutMs: timeoutMs } = cluster;
 
   async function config(topic: string, signal: AbortSignal): Promise<TopicSchemaConfig> {
@@ -68,29 +68,7 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
     await waitForAll().then(end, end);
   }
 
-  /** Reads the schema that a broker without a registry stores with the topic. */
-  async function inlineSchemaOf(topic: string, signal: AbortSignal): Promise<TopicSchema | undefined> {
-    const layout = await findLayout(cluster, topic, signal);
-    if (layout.kind === "none") {
-      throw topicNotFound(topic);
-    }
-    const [name = topic] = brokerTopicNames(topic, partitionCount(layout));
-    return retryOnOwner(cluster, {
-      topic: name,
-      signal,
-      needsSettledOwner: true,
-      call: ({ target }) =>
-        protocol.withDialect(
-          target,
-          ({ topicSchema }) => topicSchema?.(target, name, { timeoutMs, signal }) ?? registeredSchemaOf(topic, signal),
-          signal,
-          { identifiesVersion: false },
-        ),
-      classify: (reason, owner) => classifyRegistryError(owner ? "GetTopicSchemaConfig" : "TopicLookup", reason, name),
-    });
-  }
-
-  async function registeredSchemaOf(topic: string, signal: AbortSignal): Promise<TopicSchema | undefined> {
+  async function schemaOf(topic: string, signal: AbortSignal): Promise<TopicSchema | undefined> {
     const { subject } = await config(topic, signal);
     if (subject === undefined) {
       return undefined;
@@ -116,12 +94,6 @@ export function createTopicSchemas(cluster: Cluster, registry: Registry, protoco
       await registry.call(updateTopicValidationPolicy, { topicName: topic, ...settings }, topic, signal);
       await waitForOwners(topic, settings, signal);
     },
-    schemaOf: (topic, signal) =>
-      registeredSchemaOf(topic, signal).catch((error) => {
-        if (!isVersionMismatch(error)) {
-          throw error;
-        }
-        return inlineSchemaOf(topic, signal);
-      }),
+    schemaOf,
   };
 }

@@ -1,11 +1,10 @@
-import { DanubeError } from "../errors.ts";
 import { utf8 } from "../lib/bytes.ts";
 import { checkString, kindOf } from "../lib/check.ts";
 import { asBytes } from "../lib/cross-realm.ts";
 import { getAwaitHint } from "../lib/json.ts";
 import { readBinaryDouble, readBinaryInt64 } from "./numbers/binary.ts";
 import { formatDouble, isInt64, parseDouble, parseInt64 } from "./numbers/decimal-text.ts";
-import { checkSchemaArguments, type Schema, type SchemaBeforeRegistry, type SchemaOptions } from "./schema.ts";
+import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.ts";
 
 // Schemas without a definition, which the broker identifies by their type alone.
 
@@ -80,26 +79,13 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
  */
 export function int64(subject: string, options: SchemaOptions = {}): Schema<bigint | number, bigint> {
   checkSchemaArguments(subject, options);
-  return { subject, type: "number", ...options, ...int64Codec, beforeRegistry: int64Text };
-}
-
-const int64Codec = {
-  encode: (value: bigint | number) => utf8.encode(String(toInt64(value))),
-  decode: (data: Uint8Array) => readBinaryInt64(data) ?? parseInt64(decoder.decode(data)),
-};
-
-const int64Text: SchemaBeforeRegistry<bigint | number, bigint> = {
-  type: "Int64",
-  encode: int64Codec.encode,
-  decode: (data) => parseInt64(decoder.decode(data)),
-};
-
-/** Rejects a schema that wraps {@link int64} and replaces `method`, which Danube 0.5 and earlier would bypass. */
-export function rejectInt64Wrapper(schema: Partial<Schema<never, unknown>>, method: "encode" | "decode"): void {
-  if (schema.beforeRegistry === int64Text && schema[method] !== int64Codec[method]) {
-    const problem = `cannot use the custom "${method}" of schema ${schema.subject}, because Danube 0.5 and earlier have their own type for int64()`;
-    throw new DanubeError("UNSUPPORTED", `${problem}; convert the values outside the schema`);
-  }
+  return {
+    subject,
+    type: "number",
+    ...options,
+    encode: (value) => utf8.encode(String(toInt64(value))),
+    decode: (data) => readBinaryInt64(data) ?? parseInt64(decoder.decode(data)),
+  };
 }
 
 /**

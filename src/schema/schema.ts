@@ -123,26 +123,6 @@ export interface Schema<T, Decoded = T> {
    * wrapped in an `UNSUPPORTED` error.
    */
   readonly prepare?: (() => Promise<void>) | undefined;
-  /**
-   * Overrides the schema type and encoding for Danube 0.5 and earlier. Those brokers support only the types Bytes,
-   * String, JSON and Int64. Among the built-in schemas, only `int64()` sets this property.
-   *
-   * If this property is omitted, payloads are encoded with `encode`. String and JSON schemas then keep their type, and
-   * all other schemas use Bytes.
-   *
-   * @ignore
-   */
-  readonly beforeRegistry?: SchemaBeforeRegistry<T, Decoded> | undefined;
-}
-
-/** The schema type and encoding to use with Danube 0.5 and earlier. Those brokers have no schema registry. */
-export interface SchemaBeforeRegistry<T, Decoded = T> {
-  /** The schema type on the broker. Int64 values are encoded as decimal text. */
-  readonly type: "Int64";
-  /** Encodes a value in the format that consumers of Danube 0.5 and earlier expect. */
-  readonly encode: (value: T) => Uint8Array;
-  /** Decodes a payload produced by `encode`. */
-  readonly decode?: ((bytes: Uint8Array) => Decoded) | undefined;
 }
 
 const optionNames = ["version", "register"] as const satisfies (keyof SchemaOptions)[];
@@ -232,7 +212,7 @@ export function checkSchema(schema: unknown): asserts schema is Schema<unknown, 
 
 /** Validates the schema properties that are sent to the broker or its registry. Throws `TypeError`. */
 export function checkRegistryProperties(schema: Schema<never, unknown>): void {
-  const { subject, type, definition, version, register, exact, beforeRegistry } = schema;
+  const { subject, type, definition, version, register, exact } = schema;
   if (subject !== undefined) {
     checkSubject(subject);
   }
@@ -247,20 +227,11 @@ export function checkRegistryProperties(schema: Schema<never, unknown>): void {
   if (exact !== undefined) {
     checkBoolean("schema.exact", exact);
   }
-  if (
-    beforeRegistry !== undefined &&
-    (beforeRegistry?.type !== "Int64" || typeof beforeRegistry.encode !== "function")
-  ) {
-    throw optionError("schema.beforeRegistry", 'must have the type "Int64" and an "encode" function');
-  }
-  if (beforeRegistry?.decode !== undefined && typeof beforeRegistry.decode !== "function") {
-    throw optionError("schema.beforeRegistry.decode", "must be a function");
-  }
 }
 
 /**
  * Decodes the payloads that a subscription receives. Can be a {@link Schema} or any object with a `decode` function.
  */
 export type PayloadDecoder<T> = Partial<
-  Pick<Schema<never, T>, "subject" | "decode" | "decodeWith" | "definition" | "exact" | "prepare" | "beforeRegistry">
+  Pick<Schema<never, T>, "subject" | "decode" | "decodeWith" | "definition" | "exact" | "prepare">
 >;

@@ -10,23 +10,19 @@ const bomStrippingDecoder = new TextDecoder("utf-8", { fatal: true });
 
 /** Wraps a schema so that it encodes input lines. `read` parses each line into a value for the wrapped schema. */
 export function toLineSchema<T>(
-  { encode, decode: _, beforeRegistry, ...schema }: Schema<T, unknown>,
+  { encode, decode: _, ...schema }: Schema<T, unknown>,
   read: (line: Uint8Array) => T,
 ): Schema<Uint8Array> {
-  const wrapEncoder = (encodeValue: (value: T) => Uint8Array) => (line: Uint8Array) => {
-    try {
-      return encodeValue(read(line));
-    } catch (error) {
-      // A TypeError would signal a programming error. Convert it, so that invalid input is reported as SCHEMA_REJECTED.
-      throw error instanceof TypeError ? new Error(error.message, { cause: error }) : error;
-    }
-  };
   return {
     ...schema,
-    encode: wrapEncoder(encode),
-    ...(beforeRegistry && {
-      beforeRegistry: { type: beforeRegistry.type, encode: wrapEncoder(beforeRegistry.encode) },
-    }),
+    encode(line) {
+      try {
+        return encode(read(line));
+      } catch (error) {
+        // A TypeError would signal a programming error. Convert it, so that invalid input is reported as SCHEMA_REJECTED.
+        throw error instanceof TypeError ? new Error(error.message, { cause: error }) : error;
+      }
+    },
   };
 }
 

@@ -3,7 +3,6 @@ import type { hasSubscription } from "../../consumer/provisioning/subscription-p
 import type { Consumers, ConsumersOptions } from "../../consumer/subscribe.ts";
 import type { ClientContext } from "../../context.ts";
 import type { GateProvider } from "../../producer/pipeline/send-gate.ts";
-import type { CreateProtocol } from "../../protocol/detecting-protocol.ts";
 import type { createSchemas } from "../../registry/create-schemas.ts";
 import type { cancel } from "../../requester/cancel.ts";
 import type { createRequesters } from "../../requester/create-requester.ts";
@@ -18,7 +17,6 @@ export interface Build {
   readonly checkOptions?: (options: ResolvedOptions) => void;
   /** Set on the runtimes that can read a broker's metrics. */
   readonly createGateProvider?: ((cluster: Cluster, options: ResolvedOptions) => GateProvider) | undefined;
-  readonly createProtocol: CreateProtocol;
   readonly createSchemas: typeof createSchemas;
   readonly createConsumers: (context: ClientContext, options: ConsumersOptions) => Consumers;
   readonly createRequesters: typeof createRequesters;

@@ -1,6 +1,5 @@
 import { hasSubscription } from "../../consumer/provisioning/subscription-presence.ts";
 import { type ConsumersOptions, createConsumers } from "../../consumer/subscribe.ts";
-import { createMultiVersionProtocol } from "../../protocol/detecting-protocol.ts";
 import { createSchemas } from "../../registry/create-schemas.ts";
 import { cancel } from "../../requester/cancel.ts";
 import { createRequesters } from "../../requester/create-requester.ts";
@@ -15,7 +14,6 @@ type ServerFeatures = Pick<ConsumersOptions, "warnsOfUnsubscribedTopics">;
 export function fullBuild(transports: TransportTable, serverFeatures: ServerFeatures = {}): Build {
   return {
     transports,
-    createProtocol: createMultiVersionProtocol,
     createSchemas,
     createConsumers: (context, options) => createConsumers(context, { ...options, ...serverFeatures }),
     createRequesters,

@@ -7,8 +7,7 @@ import { CallFailure, isStatusFailure } from "../../transport/call-failure.ts";
 import { isHttpFailure } from "../../transport/grpc/status.ts";
 import * as Code from "../../wire/code.ts";
 import type { Credentials } from "../auth/credentials.ts";
-import { hasBearerPrefix, mayBeWrongFormat } from "../auth/token-format.ts";
-import { normalizeStatus } from "../errors/error-trailer.ts";
+import { normalizeStatus } from "../errors/normalize-status.ts";
 import { redact } from "../errors/redact.ts";
 import type { Lease } from "./connection.ts";
 import type { ConnectionPool, Target } from "./connection-pool.ts";
@@ -30,8 +29,6 @@ export interface BrokerCallRequest<A> {
   readonly timeoutMs: number;
   /** The path of the method. Sends omit it and always count as routed, because their producer was created. */
   readonly path?: string;
-  /** Whether to send the call without a token. Set for the call that obtains the token. */
-  readonly withoutToken?: boolean | undefined;
   /** Leases a connection. Default: the target's current connection. */
   lease?(pool: ConnectionPool): Lease;
   /** Sends the request, and reports the result to `call`. */
@@ -53,10 +50,6 @@ export class BrokerCall<A> implements Cancelable {
   readonly #request: BrokerCallRequest<A>;
   #authorization: string | undefined;
   #authRejections = 0;
-  /** The header in the other format, which is tried last. */
-  #alternativeHeader: string | undefined;
-  /** The latest rejection of a token that had the `Bearer` prefix. */
-  #bearerRejection: CallFailure | undefined;
   #responsesBefore = 0;
   #startedAt = 0;
   #lease: Lease | undefined;
@@ -69,12 +62,9 @@ export class BrokerCall<A> implements Cancelable {
   }
 
   begin(): void {
-    const { target, withoutToken } = this.#request;
     try {
       this.#throwIfClosed();
-      const token = withoutToken
-        ? undefined
-        : (this.#alternativeHeader ?? this.#context.credentials.authorization(target.url));
+      const token = this.#context.credentials.authorization(this.#request.target.url);
       if (this.#isEnded) {
         return;
       }
@@ -98,7 +88,6 @@ export class BrokerCall<A> implements Cancelable {
       return;
     }
     this.markRouted();
-    this.#confirmTokenFormat();
     lease.recordResponse();
     // A listener of the "connected" event may have canceled the call.
     if (!this.#isEnded) {
@@ -115,10 +104,6 @@ export class BrokerCall<A> implements Cancelable {
     const failure = this.normalizeFailure(reason, lease);
     if (isStatusFailure(failure) && !isHttpFailure(failure)) {
       this.markRouted();
-      // This is the regular response to the lookup of a new topic.
-      if (failure.status === Code.NotFound) {
-        this.#confirmTokenFormat();
-      }
     }
     this.#end(failure);
     // A listener of the "disconnected" event may have canceled the call.
@@ -126,14 +111,10 @@ export class BrokerCall<A> implements Cancelable {
       return;
     }
     if (failure instanceof CallFailure && this.#shouldRetryAuth(failure)) {
-      // Retry with a new token, or with the other header format.
       this.#authRejections++;
-      if (this.#usesBearer()) {
-        this.#bearerRejection = failure;
-      }
       this.begin();
     } else {
-      this.#fail(this.#mostSpecific(failure));
+      this.#fail(failure);
     }
   }
 
@@ -222,35 +203,13 @@ export class BrokerCall<A> implements Cancelable {
     }
   }
 
-  /** First renews the token, if possible, and then tries the other header format. */
-  #shouldRetryAuth({ status, message }: CallFailure): boolean {
-    const { credentials } = this.#context;
+  #shouldRetryAuth({ status }: CallFailure): boolean {
     const header = this.#authorization;
-    if (status !== Code.Unauthenticated || header === undefined || this.#alternativeHeader !== undefined) {
-      return false;
-    }
-    if (credentials.handleRejection(header, this.#authRejections + 1)) {
-      return true;
-    }
-    this.#alternativeHeader = credentials.format.alternativeTo(header, message);
-    return this.#alternativeHeader !== undefined;
-  }
-
-  #confirmTokenFormat(): void {
-    if (this.#authorization !== undefined) {
-      this.#context.credentials.format.onAccepted(this.#authorization);
-    }
-  }
-
-  #usesBearer(): boolean {
-    return hasBearerPrefix(this.#authorization ?? "");
-  }
-
-  /** A broker that requires the `Bearer` prefix reports any token without it as invalid, which hides the real reason. */
-  #mostSpecific(failure: unknown): unknown {
-    const isInvalidToken =
-      failure instanceof CallFailure && failure.status === Code.Unauthenticated && mayBeWrongFormat(failure.message);
-    return isInvalidToken && !this.#usesBearer() ? (this.#bearerRejection ?? failure) : failure;
+    return (
+      status === Code.Unauthenticated &&
+      header !== undefined &&
+      this.#context.credentials.handleRejection(header, this.#authRejections + 1)
+    );
   }
 
   /** Releases the lease and reports the call's failure to the connection. */

@@ -2,7 +2,6 @@ import { detailsOf } from "../../lib/error-details.ts";
 import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
 import { findCause } from "../../transport/error-causes.ts";
 import { Canceled, DeadlineExceeded, NotFound, Unavailable } from "../../wire/code.ts";
-import { drainingPattern } from "./error-table.ts";
 
 /**
  * - `"lost-broker"`: the call got no response from its broker, which may have crashed, hung or restarted.
@@ -31,7 +30,7 @@ export function classifyDisruption(reason: unknown): Disruption | undefined {
   if (kind !== "status") {
     return noResponseKinds.includes(kind) ? "lost-broker" : kind === "refused" ? "move" : undefined;
   }
-  if (status === NotFound || movePattern.test(message) || drainingPattern.test(message)) {
+  if (status === NotFound || movePattern.test(message)) {
     return "move";
   }
   return noResponseStatuses.includes(status) && !missingNamespacePattern.test(message) ? "lost-broker" : undefined;

@@ -2,7 +2,7 @@ import { DanubeError, type DanubeErrorCode, type SendOutcome } from "../../error
 import { detailsOf, withDetails } from "../../lib/error-details.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
-import { CallFailure, type FailureKind, isStatusFailure } from "../../transport/call-failure.ts";
+import { CallFailure, type FailureKind } from "../../transport/call-failure.ts";
 import { enhanceYourCalm, inadequateSecurity } from "../../transport/http2/error-code.ts";
 import {
   Aborted,
@@ -23,20 +23,12 @@ import {
 import { isTokenFailure } from "../auth/token-failure.ts";
 import { nameHint } from "../names/topic-name.ts";
 
-/** Matches the refusal of a producer's dispatch mode. The second wording is that of Danube 0.17 or later. */
-export const dispatchMismatchPattern: RegExp = /dispatch strategy does not match|requested reliable dispatch, but/i;
+/** Matches the refusal of a reliable producer on a non-reliable topic. */
+export const dispatchMismatchPattern: RegExp = /requested reliable dispatch, but/i;
 
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
 export const decodeErrorPattern: RegExp =
   /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
-
-/** How brokers before Danube 0.23 reject a message while they unload its topic. */
-export const drainingPattern: RegExp = /draining or closed/i;
-
-/** Whether a broker has rejected a message because it is unloading the topic. */
-export function isDraining({ cause }: DanubeError): boolean {
-  return isStatusFailure(cause) && drainingPattern.test(cause.message);
-}
 
 export const layoutHint = "use the partition layout of the existing topic, or another name";
 
@@ -46,8 +38,7 @@ export const layoutHint = "use the partition layout of the existing topic, or an
 // "locate" backs off until the call's timeout expires. Modules that make other calls add rules with `createClassifier`.
 
 /** The calls that every producer makes. */
-export type CallName =
-  "TopicLookup" | "TopicPartitions" | "CreateProducer" | "SendMessage" | "HealthCheck" | "Authenticate";
+export type CallName = "TopicLookup" | "TopicPartitions" | "CreateProducer" | "SendMessage" | "HealthCheck";
 
 export type Action =
   /** Do not retry, and pass the error to the caller. */
@@ -174,16 +165,7 @@ const brokerRules: readonly ErrorRule[] = [
   { calls: sendCalls, status: PermissionDenied, text: /publish the message: (other|unsupported|[\w/ ]+ error):|wal writer|write buffer/i, code: "UNAVAILABLE", action: "retry-limited", outcome: "unknown" },
 ];
 
-// The responses that only brokers before Danube 0.23 return.
-// biome-ignore format: one rule per line
-const legacyRules: readonly ErrorRule[] = [
-  { calls: ["Authenticate"], status: InvalidArgument, text: /api key/i, code: "UNAUTHENTICATED" },
-  { calls: ["Authenticate"], status: Unimplemented, code: "UNSUPPORTED", hint: 'Danube 0.11 or later requires a JWT as "token"', options: ["token"] },
-  { calls: sendCalls, status: PermissionDenied, text: drainingPattern, code: "UNAVAILABLE", action: "locate" },
-  { calls: sendCalls, status: PermissionDenied, text: /not attached to topic|topic \S+ not found in (registry|worker)/i, code: "UNAVAILABLE", action: "locate" },
-];
-
-const commonRules: readonly ErrorRule[] = [...transportRules, ...legacyRules, ...brokerRules];
+const commonRules: readonly ErrorRule[] = [...transportRules, ...brokerRules];
 
 // biome-ignore format: one rule per line
 const fallbackRules: readonly ErrorRule[] = [

@@ -1,27 +1,59 @@
-import type { SchemaReference } from "../../../gen/danube/danube_api_wire.ts";
+import {
+  createProducer,
+  DispatchStrategy,
+  ProducerAccessMode,
+  type SchemaReference,
+} from "../../../gen/danube/danube_api_wire.ts";
+import type { BrokerClient, CallOptions } from "../../cluster/connections/broker-client.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { classify } from "../../cluster/errors/error-table.ts";
-import type { AbortableCallOptions, CreatedProducer, ProducerSettings } from "../../protocol/dialect.ts";
-import type { Protocol } from "../../protocol/protocol.ts";
+import type { Dispatch } from "../../cluster/topics/dispatch.ts";
 import type { RegistryClient } from "../../registry/registry-client.ts";
 import type { ResolvedSchema } from "../../registry/resolve.ts";
+import type { Codec, SchemaTag } from "../../schema/encode.ts";
 import type { Schema } from "../../schema/schema.ts";
-import { latestGeneration } from "../../wire/generation.ts";
+import { isStatusFailure } from "../../transport/call-failure.ts";
+import * as Code from "../../wire/code.ts";
+import type { Access } from "./access.ts";
 
-/** Calls CreateProducer for a topic or partition, in the protocol version that the broker supports. */
+/** The requested settings of a producer. */
+interface ProducerSettings {
+  /** The name of the topic or partition. */
+  readonly topic: string;
+  readonly name: string;
+  readonly access: Access;
+  readonly dispatch: Dispatch;
+  /** Whether the topic is known to use the requested dispatch mode, in which case detection is skipped. */
+  readonly isDispatchKnown: boolean;
+  /** Whether the last lookup did not find the topic, in which case creating the producer may create the topic. */
+  readonly isNew: boolean;
+  readonly wasRegistered?: boolean;
+}
+
+/** The result of CreateProducer. */
+interface CreatedProducer {
+  readonly producerId: bigint;
+  /** The topic's dispatch mode, which may differ from the requested mode. */
+  readonly dispatch: Dispatch;
+  readonly codec: Codec;
+  /** The schema ID and version to attach to messages, or `undefined` if they carry none. */
+  readonly schemaTag: SchemaTag | undefined;
+}
+
+/** Calls CreateProducer for a topic or partition. Rejects with `CallFailure` or `DanubeError`. */
 export type CreateProducerCall = (
   target: Target,
-  settings: ProducerSettings & { readonly wasRegistered?: boolean },
-  limits: AbortableCallOptions,
+  settings: ProducerSettings,
+  limits: CallOptions & { signal: AbortSignal },
 ) => Promise<CreatedProducer>;
 
 /**
- * Returns a function that calls CreateProducer. If the brokers have a schema registry, the function resolves the schema
- * on first use, and again after the registry was reset. Pass `registry` only if the schema has a subject.
+ * Returns a function that calls CreateProducer. It resolves the schema on first use, and again after the registry was
+ * reset. Pass `registry` only if the schema has a subject.
  */
 export function createProducerCall(
-  protocol: Protocol,
-  schema: Schema<never, unknown>,
+  brokers: BrokerClient,
+  schema: Schema<never, unknown> & Codec,
   registry?: RegistryClient,
 ): CreateProducerCall {
   let cachedSchema: ResolvedSchema | undefined;
@@ -44,41 +76,55 @@ export function createProducerCall(
     return cachedSchema ?? known;
   }
 
-  return (target, settings, limits) =>
-    protocol.withDialect(
-      target,
-      async ({ generation, createProducer }) => {
-        const create = (schemaRef?: SchemaReference) =>
-          createProducer(target, { ...settings, schema, schemaRef }, limits);
-        // The resolver merges concurrent lookups from several partitions into one registry request.
-        cachedSchema =
-          generation === latestGeneration
-            ? (cachedSchema ?? (await registry?.resolver.resolve(schema, limits.signal)))
-            : undefined;
-        if (!cachedSchema || !registry) {
-          return create();
-        }
-        const confirm = (known: ResolvedSchema) =>
-          settings.wasRegistered ? refresh(known, registry, target, limits.signal) : known;
-        // A broker creates a topic even if the subject is missing, and no later producer can bind it.
-        const resolved = settings.isNew ? await confirm(cachedSchema) : cachedSchema;
-        const created = await create(disambiguateReference(resolved.reference)).catch((reason) => {
-          if (classify("CreateProducer", reason, settings.topic).error.code === "SCHEMA_NOT_FOUND") {
-            forget(resolved, registry);
-          }
-          throw reason;
-        });
-        return { ...created, schemaTag: await confirm(resolved) };
-      },
-      limits.signal,
-    );
+  async function create(
+    target: Target,
+    { topic, name, access, dispatch, isDispatchKnown }: ProducerSettings,
+    limits: CallOptions,
+    schemaRef?: SchemaReference,
+  ): Promise<CreatedProducer> {
+    const request = (requested: Dispatch) =>
+      brokers.unary(
+        target,
+        createProducer,
+        {
+          producerName: name,
+          topicName: topic,
+          producerAccessMode: access === "exclusive" ? ProducerAccessMode.Exclusive : ProducerAccessMode.Shared,
+          dispatchStrategy: requested === "reliable" ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable,
+          schemaRef,
+        },
+        limits,
+      );
+    const { producerId } = await request(dispatch);
+    // Every topic accepts a non-reliable producer, so only a reliable request reveals the dispatch. The topic exists by
+    // now, so that request cannot create it.
+    const isReliable =
+      dispatch === "non-reliable" && !isDispatchKnown && (await request("reliable").catch(ignoreDispatchMismatch));
+    return { producerId, dispatch: isReliable ? "reliable" : dispatch, codec: schema, schemaTag: schema.schemaTag };
+  }
+
+  return async (target, settings, limits) => {
+    // The resolver merges concurrent lookups from several partitions into one registry request.
+    cachedSchema ??= await registry?.resolver.resolve(schema, limits.signal);
+    if (!cachedSchema || !registry) {
+      return create(target, settings, limits);
+    }
+    const confirm = (known: ResolvedSchema) =>
+      settings.wasRegistered ? refresh(known, registry, target, limits.signal) : known;
+    // A broker creates a topic even if the subject is missing, and no later producer can bind it.
+    const resolved = settings.isNew ? await confirm(cachedSchema) : cachedSchema;
+    const created = await create(target, settings, limits, resolved.reference).catch((reason) => {
+      if (classify("CreateProducer", reason, settings.topic).error.code === "SCHEMA_NOT_FOUND") {
+        forget(resolved, registry);
+      }
+      throw reason;
+    });
+    return { ...created, schemaTag: await confirm(resolved) };
+  };
 }
 
-/**
- * Adds a pinned version to a schema reference, so that Danube 0.5 fails to decode the request instead of mistaking the
- * subject for the name of a bytes schema. Danube 0.5 expects bytes in the field that now holds the pinned version.
- * Danube 0.6 or later is unaffected, because the last field of a oneof wins.
- */
-function disambiguateReference(reference: SchemaReference): SchemaReference {
-  return { pinnedVersion: 1, ...reference };
+function ignoreDispatchMismatch(reason: unknown): undefined {
+  if (!isStatusFailure(reason) || reason.status !== Code.FailedPrecondition) {
+    throw reason;
+  }
 }

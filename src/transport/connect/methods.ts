@@ -1,21 +1,10 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { ConsumerService, Discovery, HealthCheck, ProducerService } from "../../../gen/danube/danube_api_pb.ts";
-import {
-  AuthService,
-  Discovery as Discovery4,
-  ProducerService as ProducerService4,
-} from "../../../gen/danube_0_4/danube_api_pb.ts";
-import {
-  createProducer as createReliableProducer,
-  getSchema as getInlineSchema,
-} from "../../../gen/danube_0_4/danube_api_wire.ts";
-import { ProducerService as ProducerService5 } from "../../../gen/danube_0_5/danube_api_pb.ts";
-import { createProducer as createInlineProducer } from "../../../gen/danube_0_5/danube_api_wire.ts";
 import { ListSubjectsRequestSchema, SchemaRegistry } from "../../../gen/danube_schema/schema_registry_pb.ts";
 import { extendVisibilityProbe, keySharedProbe } from "../../wire/probes.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 
-const services = [ProducerService, ConsumerService, Discovery, HealthCheck, AuthService, SchemaRegistry];
+const services = [ProducerService, ConsumerService, Discovery, HealthCheck, SchemaRegistry];
 const methodsByPath: ReadonlyMap<string, DescMethod> = new Map(
   services.flatMap(({ typeName, methods }) => methods.map((method) => [`/${typeName}/${method.name}`, method])),
 );
@@ -36,9 +25,6 @@ function createOpaqueMethod({ path, name }: RpcMethod): DescMethod {
 const methodOverrides: ReadonlyMap<RpcMethod, DescMethod> = new Map<RpcMethod, DescMethod>([
   [keySharedProbe, { ...ConsumerService.method.subscribe, input: opaqueSchema }],
   [extendVisibilityProbe, { ...ConsumerService.method.extendVisibility, input: opaqueSchema }],
-  [createReliableProducer, ProducerService4.method.createProducer],
-  [createInlineProducer, ProducerService5.method.createProducer],
-  [getInlineSchema, Discovery4.method.getSchema],
 ]);
 
 /** Returns the protobuf-es descriptor of a method, which Connect, interceptors and custom transports require. */
