@@ -48,7 +48,6 @@
 //                       the imports of wan accept several folders, separated by commas
 //
 // Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
-// For features, DANUBE_TEST_METRICS_URL names their metrics, unless those are on the usual port.
 //
 // The benchmark also runs as `bun bench/main.ts` and `deno run -A bench/main.ts`. cold always starts all runtimes.
 //

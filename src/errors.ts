@@ -73,8 +73,6 @@ export type DanubeErrorCode =
   | "CLOSED"
   /** The send queue is full, so the message was not queued. */
   | "QUEUE_FULL"
-  /** A replay has stopped, because a subscription is too far behind to receive more messages. */
-  | "BACKLOG_FULL"
   /** The broker version or the imported entry point does not support the operation. */
   | "UNSUPPORTED"
   /** The server does not support the Danube protocol over the selected transport. */

@@ -46,7 +46,7 @@ export async function benchFeatures(settings: Settings): Promise<void> {
       const runInfo = { ...getRunInfo(settings), server: description };
       console.log(settings.json ? JSON.stringify(runInfo) : formatRunInfo(runInfo));
       const nats = natsServers ? await connectNats({ servers: natsServers }) : undefined;
-      const client = { brokers, metrics: process.env["DANUBE_TEST_METRICS_URL"]?.split(",") };
+      const client = { brokers };
       const context = { library: await loadLibrary(process.cwd()), client, nats, natsServers, rust };
       for (const table of tables) {
         await runTable(table, settings, context);
@@ -73,8 +73,7 @@ async function buildRustRow({ rows }: Settings): Promise<string | undefined> {
 
 function rowNamesOf(table: Table, { library, nats, rust }: Context): string[] {
   const { action, kilobytes } = table;
-  const programs = Object.entries(createPrograms(library, kilobytes));
-  const names = programs.filter(([, { hasConsumer }]) => action === "send" || !hasConsumer).map(([name]) => name);
+  const names = Object.keys(createPrograms(library, kilobytes));
   const peers = [...(nats ? [natsRowName] : []), ...(rust && isConsumer(table) ? [rustRowName] : [])];
   return action === "request" ? ["request", "request, by hand"] : [...names, ...peers];
 }
@@ -140,12 +139,5 @@ async function startCounterpart(
     return isConsumer(table) ? natsSending(nats as NatsConnection, topic, createOrder(kilobytes)) : undefined;
   }
   const program: Program | undefined = createPrograms(library, kilobytes)[name === rustRowName ? "bytes" : name];
-  if (program?.hasConsumer) {
-    const create = { partitions: 3, dispatch: "reliable" } as const;
-    const { run } = await danube.subscribe({ topic, subscription: "billing", create });
-    void run(() => {});
-  }
-  // The backlog is intended.
-  const producer = { ...program?.producer, waitForConsumers: false };
-  return program && isConsumer(table) ? sending(danube, { ...program, key: undefined, producer }, topic) : undefined;
+  return program && isConsumer(table) ? sending(danube, { ...program, key: undefined }, topic) : undefined;
 }

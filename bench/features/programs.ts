@@ -24,15 +24,13 @@ export interface Codec {
 export interface Program {
   payload: unknown;
   client?: Partial<main.ConnectOptions> & { telemetry?: main.Telemetry };
-  producer?: Pick<main.ProducerOptions, "waitForConsumers" | "deduplicate">;
+  producer?: Pick<main.ProducerOptions, "deduplicate">;
   schema?: main.Schema<unknown>;
   /** Applied by the application, which sends and receives raw bytes. */
   codec?: Codec;
   isTracedByHand?: true;
   /** If set, each send has this key and is awaited, with the default order. Otherwise, 64 are in flight. */
   key?: string | undefined;
-  /** Whether another process consumes what the program sends. Such a program is not measured as a consumer. */
-  hasConsumer?: true;
 }
 
 export const natsRowName = "Zod, nats.js";
@@ -52,7 +50,6 @@ export function createPrograms({ json, avro, openTelemetry }: Library, kilobytes
   const payload = createOrder(kilobytes);
   const bytes = encoder.encode(JSON.stringify(payload));
   const readme = { payload: { id: "o-1".padEnd(1_000 * kilobytes - 20, "0"), total: 12 }, key: "customer-7" };
-  const consumed: Program = { payload: bytes, hasConsumer: true };
   const validator = new Validator(structuredClone(jsonOrder));
   const avroType = avsc.Type.forSchema(avroOrder);
   const avroCodec: Codec = {
@@ -71,8 +68,6 @@ export function createPrograms({ json, avro, openTelemetry }: Library, kilobytes
     interceptor: { payload: bytes, client: { interceptors: [(next) => (request) => next(request)] } },
     OpenTelemetry: { payload: bytes, client: { telemetry: openTelemetry(api) } },
     "OpenTelemetry, by hand": { payload: bytes, isTracedByHand: true },
-    waiting: consumed,
-    "waiting, turned off": { ...consumed, producer: { waitForConsumers: false } },
     README: { ...readme, schema: json("bench-readme", { schema: readmeOrder }) },
     "README, by hand": { ...readme, codec: jsonCodec(readmeOrder.parse) },
   };

@@ -16,7 +16,7 @@ export interface RowSpec {
   kilobytes: number;
   /** The topic, or the stream of nats.js. */
   topic: string;
-  client: Pick<ConnectOptions, "brokers" | "metrics">;
+  client: Pick<ConnectOptions, "brokers">;
   natsServers: string | undefined;
 }
 

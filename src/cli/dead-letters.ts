@@ -1,12 +1,11 @@
 import { parseTopic } from "../cluster/names/topic-name.ts";
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import { type ReplayDeadLettersOptions, type ReplayDeadLettersResult, replayDeadLetters } from "../entries/main.ts";
-import { DanubeError, isDanubeError } from "../errors.ts";
+import { isDanubeError } from "../errors.ts";
 import { detailsOf } from "../lib/error-details.ts";
-import { bulkOptions, fullBacklogHint, isBacklogFull, toBulkSender } from "./bulk.ts";
 import { type Command, type CommandGroup, defineCommand, defineGroup, type WithSummary } from "./command.ts";
 import { checkSameCluster, withCompanionAdmin } from "./companion-admin.ts";
-import { connectClient, connectionOptions } from "./connection.ts";
+import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
 import { toCliMessage } from "./error-messages.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
 import { print, printError } from "./output.ts";
@@ -20,7 +19,7 @@ const replay: WithSummary<Command> = {
     arguments: ["DEAD_LETTER_TOPIC"],
     description: `Republish the dead letters that consumers with the "deadLetter" option have written, and remove them. Each message keeps its payload, key, attributes, schema and ID. Only the subscription that failed handles it again, but other client libraries receive it too.
 
-A dead letter stays if its subscription is not found, if its message fails again, or if its original topic is non-reliable and --consumers-running is not set. The command ends when there has been nothing to replay for 5 s, or after one minute. It exits with 1 if dead letters remain, if the broker may have skipped some, if a subscription stays too far behind, or if the topic is not a dead-letter topic.
+A dead letter stays if its subscription is not found, if its message fails again, or if its original topic is non-reliable and --consumers-running is not set. The command ends when there has been nothing to replay for 5 s, or after one minute. It exits with 1 if dead letters remain, or if the topic is not a dead-letter topic.
 
   danube-js dead-letters replay /default/dead-orders`,
     options: {
@@ -37,7 +36,7 @@ A dead letter stays if its subscription is not found, if its message fails again
         help: `replay even if the topic's "dead-letters" subscription is not found, which creates a missing one`,
       },
       ...connectionOptions,
-      ...bulkOptions,
+      ...adminUrlOption,
     },
     async run(values, [topic = ""]) {
       await withUsageErrors(() => parseTopic(topic));
@@ -45,12 +44,12 @@ A dead letter stays if its subscription is not found, if its message fails again
       if (values.admin !== undefined) {
         await checkSameCluster(values, topic);
       }
-      await using danube = await connectClient(values, { metrics: values.metrics });
+      await using danube = await connectClient(values);
       using interrupt = watchInterrupt();
       const { signal } = interrupt;
       const { "all-subscriptions": allSubscriptions, "consumers-running": consumersRunning } = values;
       const { onLetter, printSummary } = createReport(allSubscriptions);
-      const options = { allSubscriptions, consumersRunning, signal, onLetter, ...toBulkSender(values, topic) };
+      const options = { allSubscriptions, consumersRunning, signal, onLetter };
       const start = (skipTopicCheck: boolean | undefined) =>
         replayDeadLetters(danube, topic, { ...options, skipTopicCheck });
 
@@ -68,12 +67,11 @@ A dead letter stays if its subscription is not found, if its message fails again
             : Promise.reject(error),
         )
         .catch((error) => (isDanubeError(error) && error.code === "CANCELED" ? undefined : Promise.reject(error)))
-        .finally(printSummary)
-        .catch((error) => Promise.reject(isBacklogFull(error) ? withResumeHint(error) : error));
+        .finally(printSummary);
       if (!result || signal.aborted) {
         return interruptedExitCode;
       }
-      const problems = describeProblems(result, topic);
+      const problems = describeProblems(result);
       for (const problem of problems) {
         printError(`danube: ${problem}`);
       }
@@ -81,10 +79,6 @@ A dead letter stays if its subscription is not found, if its message fails again
     },
   }),
 };
-
-function withResumeHint({ code, message }: DanubeError): DanubeError {
-  return new DanubeError(code, `${message}; the remaining dead letters are kept, so run this again ${fullBacklogHint}`);
-}
 
 /** Counts the outcomes as they happen, because a replay that fails has no result. */
 function createReport(allSubscriptions: boolean | undefined) {
@@ -115,12 +109,8 @@ function createReport(allSubscriptions: boolean | undefined) {
   return { onLetter, printSummary };
 }
 
-function describeProblems(
-  { mayHaveLost, hasFailedAgain, isFinished }: ReplayDeadLettersResult,
-  topic: string,
-): string[] {
+function describeProblems({ hasFailedAgain, isFinished }: ReplayDeadLettersResult): string[] {
   return [
-    mayHaveLost && `the broker may have skipped dead letters of ${topic}, which another run does not replay`,
     hasFailedAgain && "some failed again; they and newer dead letters stay for the next run",
     !isFinished && "the time limit of one minute was reached; run this again",
   ].filter((problem) => problem !== false);

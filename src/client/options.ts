@@ -98,16 +98,6 @@ export interface ConnectOptions {
    */
   mapBrokerUrl?: ((url: string) => string) | undefined;
   /**
-   * The addresses of the brokers' Prometheus metrics, such as `"http://host:9040/metrics"`, as an array or a
-   * comma-separated string. On Danube 0.16 and earlier, producers read them to
-   * {@link ProducerOptions.waitForConsumers | wait for consumers}. The requests carry no token or client certificate.
-   * With `false`, the client reads no metrics.
-   *
-   * Default: the address that a producer's `admin` reports, or else port 9040 of a broker on port 6650, 9041 for 6651,
-   * and so on.
-   */
-  metrics?: string | readonly string[] | false | undefined;
-  /**
    * Timeout for a single broker call, in milliseconds. Increase this value if you send large messages over a slow
    * network. Default: 10,000.
    */
@@ -170,8 +160,6 @@ export interface ConnectOptions {
 export interface ResolvedOptions extends ClusterOptions {
   transport: TransportName | TransportFactory;
   maxMessageBytes: number;
-  /** Validated by the builds that read metrics. */
-  metrics: ConnectOptions["metrics"];
   cache: ProducerCache | undefined;
   telemetry: Telemetry | undefined;
 }
@@ -198,7 +186,6 @@ export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
     transport = "auto",
     gateway = false,
     mapBrokerUrl,
-    metrics,
     attemptTimeoutMs = 10_000,
     createTimeoutMs = 60_000,
     sendTimeoutMs = 60_000,
@@ -218,7 +205,6 @@ export function resolveOptions(argument: ConnectArgument): ResolvedOptions {
     transport,
     gateway,
     mapBrokerUrl,
-    metrics,
     attemptTimeoutMs,
     createTimeoutMs,
     sendTimeoutMs,

@@ -1,18 +1,13 @@
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { createPassThroughCodec } from "../consumer/dead-letters/letter-topic.ts";
 import { memoize } from "../lib/memoize.ts";
-import { type BulkSender, bulkOption } from "../producer/bulk.ts";
 import type { Producer } from "../producer/types.ts";
 import type { ReplayConnection } from "../replay/republisher.ts";
 import type { Danube } from "./danube.ts";
 import { internalsOf } from "./internals.ts";
 
 /** Connects one `replayDeadLetters` call through the client's producers. It sends one message at a time. */
-export function createReplayConnection(
-  danube: Danube,
-  deadLetterTopic: string,
-  options: BulkSender,
-): ReplayConnection & { close(): Promise<unknown> } {
+export function createReplayConnection(danube: Danube): ReplayConnection & { close(): Promise<unknown> } {
   const { currentScope, hasSubscription, options: defaults, warn } = internalsOf(danube);
   const { cluster, closing } = currentScope();
   const limits = { timeoutMs: defaults.createTimeoutMs, closing };
@@ -21,18 +16,7 @@ export function createReplayConnection(
 
   const producerFor = memoize(async (topic: string, schemaId: bigint | undefined, version: number | undefined) => {
     const schema = createPassThroughCodec(schemaId, version);
-    const bulk: BulkSender = {
-      // The replay itself is the consumer of the dead letters that it keeps.
-      waitForConsumers: topic !== deadLetterTopic && options.waitForConsumers,
-      [bulkOption]: options[bulkOption] ?? {},
-    };
-    const producer = await danube.createProducer({
-      topic,
-      create: false,
-      route: () => currentPartition,
-      schema,
-      ...bulk,
-    });
+    const producer = await danube.createProducer({ topic, create: false, route: () => currentPartition, schema });
     producers.push(producer);
     return producer;
   });

@@ -39,11 +39,6 @@ export interface ReplayDeadLettersOptions {
    */
   skipTopicCheck?: boolean | undefined;
   /**
-   * Whether the replay pauses while a subscription of the original topic is far behind, as a producer does. Where a
-   * producer would stop waiting, the replay rejects. Default: `true`.
-   */
-  waitForConsumers?: boolean | undefined;
-  /**
    * Called when a dead letter has been `"replayed"`, or `"kept"` for the given reason, and when a message has been
    * `"removed"` because it is not a dead letter.
    */
@@ -58,11 +53,6 @@ export interface ReplayDeadLettersResult {
   replayed: number;
   /** Number of dead letters that stay for the next replay, because their subscription was not found. */
   kept: number;
-  /**
-   * Whether the broker may have skipped dead letters, which no replay then delivers. Brokers do not report how many.
-   * The warning `BACKLOG_SUSPECT` states the cause.
-   */
-  mayHaveLost: boolean;
   /** Whether a replayed message was dead-lettered again. That dead letter and newer ones stay for the next replay. */
   hasFailedAgain: boolean;
   /** Whether the replay ran out of dead letters. If `false`, the time limit or `signal` has ended it. */
@@ -90,8 +80,8 @@ const maxRuns = 10;
  * - `DISPATCH_MISMATCH` if an original topic is not known to be reliable, unless `consumersRunning` is set. Its dead
  *   letters stay, and those of other topics are replayed first.
  * - `TOPIC_CONFLICT` if `topic` has no `dead-letters` subscription, or if none of its messages is a dead letter.
- * - `TOPIC_NOT_FOUND` if a topic is missing, `SCHEMA_NOT_FOUND` if a dead letter's Avro schema version has been deleted,
- *   or `BACKLOG_FULL` if a subscription is too far behind. That dead letter and newer ones stay.
+ * - `TOPIC_NOT_FOUND` if a topic is missing, or `SCHEMA_NOT_FOUND` if a dead letter's Avro schema version has been
+ *   deleted. That dead letter and newer ones stay.
  *
  * @example
  * ```ts
@@ -108,21 +98,15 @@ export async function replayDeadLetters(
     "allSubscriptions",
     "consumersRunning",
     "skipTopicCheck",
-    "waitForConsumers",
     "onLetter",
     "signal",
   ]);
   const { allSubscriptions = false, consumersRunning = false, skipTopicCheck = false, onLetter, signal } = options;
-  checkIfDefined(checkBoolean, {
-    allSubscriptions,
-    consumersRunning,
-    skipTopicCheck,
-    waitForConsumers: options.waitForConsumers,
-  });
+  checkIfDefined(checkBoolean, { allSubscriptions, consumersRunning, skipTopicCheck });
   checkIfDefined(checkFunction, { onLetter });
   checkIfDefined(checkSignal, { signal });
 
-  const connection = createReplayConnection(danube, topic, options);
+  const connection = createReplayConnection(danube);
   const republish = createRepublisher(connection, { allSubscriptions, consumersRunning, keepIds: true });
   const run = randomUuid();
   const fingerprints = new Set<string>();
@@ -179,8 +163,7 @@ export async function replayDeadLetters(
       }
     }
     const isFinished = stop.signal.aborted && !signal?.aborted;
-    const mayHaveLost = suspectsLoss(danube, topic);
-    const result = { replayed: fingerprints.size, kept: keptIds.size, mayHaveLost, hasFailedAgain, isFinished };
+    const result = { replayed: fingerprints.size, kept: keptIds.size, hasFailedAgain, isFinished };
     if (nonReliable.size > 0) {
       throw combineRefusals([...nonReliable.values()], result);
     }
@@ -212,19 +195,9 @@ async function requeue(connection: ReplayConnection, letter: Message, added: Rec
   return id;
 }
 
-/** The subscription is shared, so it cannot count its losses in `status().missed`. Call this before it closes. */
-function suspectsLoss(danube: Danube, deadLetterTopic: string): boolean {
-  return danube
-    .status()
-    .stalls.some(
-      ({ code, topic, subscription }) =>
-        code === "BACKLOG_SUSPECT" && topic === deadLetterTopic && subscription === deadLetterSubscription,
-    );
-}
-
 /** Lists every subscription, because `consumersRunning` vouches for them all. */
-function combineRefusals(refusals: DanubeError[], { replayed, kept, mayHaveLost }: ReplayDeadLettersResult): Error {
-  const progress = `replayed ${replayed} and kept ${kept} dead letters${mayHaveLost ? ", and the broker may have skipped others" : ""}`;
+function combineRefusals(refusals: DanubeError[], { replayed, kept }: ReplayDeadLettersResult): Error {
+  const progress = `replayed ${replayed} and kept ${kept} dead letters`;
   const message = [...refusals.map((refusal) => refusal.message), progress].join("; ");
   return withDetails(new DanubeError("DISPATCH_MISMATCH", message), detailsOf(refusals[0]));
 }

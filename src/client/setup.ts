@@ -1,5 +1,4 @@
 import { type ClientState, createClientState } from "../cluster/client-state.ts";
-import { optionError } from "../lib/error-details.ts";
 import type { WaitUntil } from "../lib/event-loop.ts";
 import type { ProducerMemoryCache } from "../producer/cache/memory-cache.ts";
 import { openCache, type ProducerStateStore } from "../producer/cache/snapshot.ts";
@@ -38,9 +37,6 @@ export function createSetup(argument: ConnectArgument, build: Build): ClientSetu
   const options = resolveOptions(argument);
   const createTransport = selectTransport(options, build.transports);
   build.checkOptions?.(options);
-  if (options.metrics && !build.createGateProvider) {
-    throw optionError("metrics", "requires Node, Deno or Bun, because other runtimes do not wait for consumers");
-  }
   const state = createClientState(options);
   return {
     build,

@@ -1,11 +1,9 @@
-import type { captureInput } from "./dispatch/capture-input.ts";
 import type { createTaskServices } from "./jobs/services.ts";
 import type { OpenSubscription } from "./open-subscription.ts";
 
 interface ConsumerModule {
   readonly OpenSubscription: typeof OpenSubscription;
   readonly createTaskServices: typeof createTaskServices;
-  readonly captureInput: typeof captureInput;
 }
 
 /** The loaded code. The promise is not cached, because a Worker must not await a promise from another request. */
@@ -17,16 +15,11 @@ let loaded: ConsumerModule | undefined;
  */
 export async function loadConsumer(): Promise<ConsumerModule> {
   if (!loaded) {
-    const [{ OpenSubscription, captureInput }, { createTaskServices }] = await Promise.all([
+    const [{ OpenSubscription }, { createTaskServices }] = await Promise.all([
       import("./open-subscription.ts"),
       import("./jobs/services.ts"),
     ]);
-    loaded = { OpenSubscription, createTaskServices, captureInput };
+    loaded = { OpenSubscription, createTaskServices };
   }
-  return loaded;
-}
-
-/** Returns `undefined` if no client of this process has subscribed. */
-export function loadedConsumer(): ConsumerModule | undefined {
   return loaded;
 }

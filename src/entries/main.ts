@@ -12,8 +12,7 @@ import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
 import { isWorkerd } from "../lib/runtime-version.ts";
-import { createGateProvider } from "../producer/backlog/gate-provider.ts";
-import { dial, nodeTransports } from "../transport/tables/node.ts";
+import { nodeTransports } from "../transport/tables/node.ts";
 
 export * from "./public.ts";
 
@@ -33,8 +32,5 @@ export * from "./public.ts";
  */
 export function connect(options: (ConnectOptions & TelemetryOptions) | string | readonly string[]): Danube {
   const build = fullBuild(nodeTransports, { warnsOfUnsubscribedTopics: !isWorkerd });
-  return connectOnHost(
-    options,
-    isWorkerd ? build : { ...build, createGateProvider: createGateProvider.bind(undefined, dial) },
-  );
+  return connectOnHost(options, build);
 }

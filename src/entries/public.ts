@@ -62,7 +62,7 @@ export type { Dispatch, Intent, ReliableDispatch, ReliableOptions } from "../clu
 export type { BinaryData } from "../schema/primitives.ts";
 export type { MessageId, Payload } from "../producer/message.ts";
 export type { CloseOptions, Order, ProducerOptions, ProducerSubscription, SendOptions } from "../producer/options.ts";
-export type { Producer, ProducerStatus, SubscriptionBacklog } from "../producer/types.ts";
+export type { Producer, ProducerStatus } from "../producer/types.ts";
 export type { TopicConsumerOptions, TopicDefinition, TopicOptions, TopicSubscription } from "../client/define-topic.ts";
 export type { LazyProducer } from "../client/lazy-producer.ts";
 export type { RegisterSchemaOptions } from "../client/register-schema.ts";

@@ -102,7 +102,6 @@ export interface Meter {
   /** Creates an asynchronous counter whose value can increase and decrease. */
   createObservableUpDownCounter(name: string, options: InstrumentOptions): ObservableInstrument;
   /** Creates an asynchronous gauge, whose values cannot be summed. */
-  createObservableGauge(name: string, options: InstrumentOptions): ObservableInstrument;
   /** Registers a callback that reports the values of `instruments` each time metrics are collected. */
   addBatchObservableCallback(
     callback: (result: {

@@ -23,13 +23,8 @@ const upDownCounters = {
   partitions: ["subscription.partitions", "{partition}", "Number of subscription partitions, by state."],
 } as const;
 
-/** Values that several sources observe, and that therefore must not be summed. */
-const gauges = {
-  backlog: ["subscription.backlog.messages", "{message}", "Number of undelivered messages, as estimated by producers."],
-} as const;
-
 export interface Measurement {
-  name: keyof typeof counters | keyof typeof upDownCounters | keyof typeof gauges;
+  name: keyof typeof counters | keyof typeof upDownCounters;
   value: number;
   attributes: Record<string, string>;
 }
@@ -128,9 +123,6 @@ function observe(meter: Meter, collect: () => Measurement[]): void {
   for (const [name, [suffix, unit, description]] of Object.entries(upDownCounters)) {
     instruments.set(name, meter.createObservableUpDownCounter(`messaging.danube.${suffix}`, { unit, description }));
   }
-  for (const [name, [suffix, unit, description]] of Object.entries(gauges)) {
-    instruments.set(name, meter.createObservableGauge(`messaging.danube.${suffix}`, { unit, description }));
-  }
   meter.addBatchObservableCallback(
     (result) => {
       for (const { name, value, attributes } of collect()) {
@@ -141,12 +133,10 @@ function observe(meter: Meter, collect: () => Measurement[]): void {
   );
 }
 
-/** Adds each measurement to the sum with the same name and attributes. A gauge keeps its highest value instead. */
+/** Adds each measurement to the sum with the same name and attributes. */
 function addMeasurements(sums: Map<string, Measurement>, measurements: readonly Measurement[]): void {
   for (const measurement of measurements) {
     const key = JSON.stringify([measurement.name, measurement.attributes]);
-    const previous = sums.get(key)?.value ?? 0;
-    const value = measurement.name in gauges ? Math.max(previous, measurement.value) : previous + measurement.value;
-    sums.set(key, { ...measurement, value });
+    sums.set(key, { ...measurement, value: (sums.get(key)?.value ?? 0) + measurement.value });
   }
 }

@@ -1,10 +1,8 @@
 import type { Danube } from "../client/danube.ts";
-import { partitionIndexOf } from "../cluster/names/topic-name.ts";
 import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import { now } from "../lib/time.ts";
-import type { ProducerStatus } from "../producer/types.ts";
 import { destinationAttributes } from "./conventions.ts";
 import type { Measurement, MetricSource } from "./metric-sources.ts";
 
@@ -18,23 +16,11 @@ export interface Outbox {
   readonly owner: ClientMetrics;
 }
 
-/** Enough for the durable subscriptions of any ordinary topic. */
-const maxLabelsPerTopic = 50;
-/** Shared by all clients, because a series lasts as long as the process. */
-const backlogLabels = new Map<string, Set<string>>();
-
-/** A producer also sees the temporary subscriptions of other programs, whose unique names need not contain a UUID. */
-function limitLabel(topic: string, label: string): string {
-  const labels = backlogLabels.get(topic) ?? new Set();
-  backlogLabels.set(topic, labels.size < maxLabelsPerTopic ? labels.add(label) : labels);
-  return labels.has(label) ? label : "{other}";
-}
-
 export class ClientMetrics implements MetricSource {
   readonly #status: Danube["status"];
   readonly #labelOf: (subscription: string) => string;
   readonly #outboxes = new Map<string, Outbox>();
-  /** A 0 for each stall and backlog so far, because OpenTelemetry treats an unreported value as unchanged. */
+  /** A 0 for each stall so far, because OpenTelemetry treats an unreported value as unchanged. */
   readonly #zeros = new Map<string, Measurement>();
 
   constructor({ status }: Danube, labelOf: (subscription: string) => string) {
@@ -49,21 +35,20 @@ export class ClientMetrics implements MetricSource {
   }
 
   read(): Measurement[] {
-    const { counters, stalls, producers } = this.#status();
+    const { counters, stalls } = this.#status();
     const { retries, recoveries } = counters;
     const currentStalls = stalls.map(({ code, topic, subscription }): Measurement => {
       const destination = destinationAttributes({ topic, subscription: subscription && this.#labelOf(subscription) });
       return { name: "stalls", value: 1, attributes: { ...destination, "messaging.danube.stall.code": code } };
     });
-    const current = [...currentStalls, ...producers.flatMap((producer) => this.#backlogsOf(producer))];
-    for (const { name, attributes } of current) {
+    for (const { name, attributes } of currentStalls) {
       this.#zeros.set(JSON.stringify([name, attributes]), { name, value: 0, attributes });
     }
     const attributes = destinationAttributes({});
     return [
       { name: "retries", value: retries, attributes },
       { name: "recoveries", value: recoveries, attributes },
-      ...current,
+      ...currentStalls,
       ...this.#zeros.values(),
       ...[...this.#outboxes].flatMap(([topic, { queued, inFlight }]): Measurement[] => {
         const topicAttributes = destinationAttributes({ topic });
@@ -73,17 +58,6 @@ export class ClientMetrics implements MetricSource {
         ];
       }),
     ];
-  }
-
-  #backlogsOf({ topic, backlogs = [] }: ProducerStatus): Measurement[] {
-    return backlogs.map(({ topic: partitionName, subscription, messages }) => {
-      const partition = partitionIndexOf(partitionName);
-      const attributes = {
-        ...destinationAttributes({ topic, subscription: limitLabel(topic, this.#labelOf(subscription)) }),
-        ...(partition !== undefined && { "messaging.destination.partition.id": String(partition) }),
-      };
-      return { name: "backlog", value: messages, attributes };
-    });
   }
 }
 

@@ -116,11 +116,6 @@ export interface ProducerStatus {
   /** Number of messages that failed after being queued. */
   failed: number;
   /**
-   * The backlog of each subscription and partition, as of the producer's latest reading of the broker's metrics. Absent
-   * unless it waits for consumers, and has sent messages in the last minute or two.
-   */
-  backlogs?: SubscriptionBacklog[];
-  /**
    * The topics or partitions whose broker is currently unavailable. The client keeps looking for a broker as long as
    * messages are queued.
    */
@@ -131,16 +126,4 @@ export interface ProducerStatus {
     /** The most recent failure. */
     error: DanubeError;
   }[];
-}
-
-/** A producer's estimate of how far a subscription is behind. */
-export interface SubscriptionBacklog {
-  /** Name of the topic or partition. */
-  topic: string;
-  /** Subscription name. */
-  subscription: string;
-  /** Number of messages that the subscription has yet to receive, up to the broker's limit of 256. */
-  messages: number;
-  /** Whether the producer's sends are waiting for this subscription. */
-  isWaiting: boolean;
 }

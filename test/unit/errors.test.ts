@@ -24,7 +24,6 @@ const retryableByDefault: Record<DanubeErrorCode, boolean> = {
   UNAVAILABLE: true,
   CANCELED: false,
   CLOSED: false,
-  BACKLOG_FULL: false,
   QUEUE_FULL: true,
   UNSUPPORTED: false,
   HANDLER_FAILED: false,

@@ -1,6 +1,5 @@
 import { isDanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
-import { fullBacklogHint, isBacklogFull } from "../bulk.ts";
 import { describeError } from "../describe-error.ts";
 import { printError } from "../output.ts";
 import { formatCount, formatSummary, type Progress } from "../progress.ts";
@@ -17,8 +16,6 @@ export interface ResultTracker {
   /** Prints the summary. */
   printSummary(topic: string, interrupted: boolean): void;
   readonly isFailure: boolean;
-  /** Whether publishing stops at a failure. A slow consumer stops it in any case, because every later line would fail. */
-  readonly isFailingFast: boolean;
 }
 
 interface Failure {
@@ -33,7 +30,6 @@ export function createResultTracker(source: Source, progress: Progress, failFast
   const counts = { acknowledged: 0, bytes: 0, failed: 0, newest: fromLine - 1 };
   const failures: Failure[] = [];
   let hasSourceError = false;
-  let hasFullBacklog = false;
 
   function formatResumeHint(): string {
     const attempted = failures.filter(({ wasAttempted }) => wasAttempted).map(({ line }) => line);
@@ -58,16 +54,15 @@ export function createResultTracker(source: Source, progress: Progress, failFast
       progress.update(counts.acknowledged, counts.bytes, source.progressAt(counts.acknowledged + counts.failed));
     },
     recordFailure(line, error) {
-      hasFullBacklog ||= isBacklogFull(error);
       // The first failure cancels the remaining lines, so their errors are not printed.
       const isFirst = failures.length === 0;
       if (isFirst) {
         progress.clear();
         printError(`danube: ${unit} ${line}: ${describeError(error)}`);
       }
-      if (tracker.isFailingFast) {
+      if (failFast) {
         const isUnsent = isDanubeError(error) && error.outcome === "not-sent";
-        failures.push({ line, wasAttempted: !isUnsent || (isFirst && !hasFullBacklog) });
+        failures.push({ line, wasAttempted: !isUnsent || isFirst });
       }
       counts.failed++;
     },
@@ -87,11 +82,8 @@ export function createResultTracker(source: Source, progress: Progress, failFast
       ];
       printError(`${name} to ${topic}: ${parts.filter(Boolean).join("; ")}`);
       if (source.isResumable && (interrupted || hasSourceError || failures.length > 0)) {
-        printError(`danube: ${formatResumeHint()}${hasFullBacklog ? `, ${fullBacklogHint}` : ""}`);
+        printError(`danube: ${formatResumeHint()}`);
       }
-    },
-    get isFailingFast() {
-      return failFast || hasFullBacklog;
     },
     get isFailure() {
       return hasSourceError || counts.failed > 0;

@@ -1,8 +1,6 @@
-import type { Cluster } from "../../cluster/cluster.ts";
 import type { hasSubscription } from "../../consumer/provisioning/subscription-presence.ts";
 import type { Consumers, ConsumersOptions } from "../../consumer/subscribe.ts";
 import type { ClientContext } from "../../context.ts";
-import type { GateProvider } from "../../producer/pipeline/send-gate.ts";
 import type { createSchemas } from "../../registry/create-schemas.ts";
 import type { cancel } from "../../requester/cancel.ts";
 import type { createRequesters } from "../../requester/create-requester.ts";
@@ -15,8 +13,6 @@ export interface Build {
   readonly transports: TransportTable;
   /** Throws `TypeError` for valid options that this build does not support. */
   readonly checkOptions?: (options: ResolvedOptions) => void;
-  /** Set on the runtimes that can read a broker's metrics. */
-  readonly createGateProvider?: ((cluster: Cluster, options: ResolvedOptions) => GateProvider) | undefined;
   readonly createSchemas: typeof createSchemas;
   readonly createConsumers: (context: ClientContext, options: ConsumersOptions) => Consumers;
   readonly createRequesters: typeof createRequesters;

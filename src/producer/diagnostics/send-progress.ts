@@ -100,8 +100,7 @@ export class SendProgress implements ConditionSource {
     // Growth caused by an unresponsive partition is not a throughput problem.
     const isResponsive = this.#partitions.every(({ unresponsiveMs }) => unresponsiveMs < longWaitMs);
     const length = this.#length();
-    // Nor is a wait for consumers, which ends by itself if the queue keeps growing.
-    this.#sampleGrowth(length, isResponsive && !this.#partitions.some(({ sender }) => sender.gate?.isWaiting()));
+    this.#sampleGrowth(length, isResponsive);
     this.#isWatched = length > 0;
     return this.#isWatched;
   }
@@ -122,7 +121,7 @@ export class SendProgress implements ConditionSource {
   #samplePartition(partition: PartitionProgress, oldest: QueueEntry | undefined): void {
     const { sender } = partition;
     const { responses } = sender.counts;
-    if (responses > partition.responses || pendingCount(sender) === 0 || isWaitingForConsumers(sender)) {
+    if (responses > partition.responses || pendingCount(sender) === 0) {
       partition.unresponsiveMs = 0;
       partition.delayedMs = 0;
     } else if (oldest?.isDelayed()) {
@@ -166,9 +165,4 @@ export class SendProgress implements ConditionSource {
 
 function pendingCount({ counts }: PartitionSender): number {
   return counts.added - counts.settled;
-}
-
-/** Whether all pending messages are being held back, rather than waiting for the broker. */
-function isWaitingForConsumers({ gate }: PartitionSender): boolean {
-  return gate?.isWaiting() === true && gate.started === gate.settled;
 }

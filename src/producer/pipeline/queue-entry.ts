@@ -133,11 +133,6 @@ export class QueueEntry implements InFlightItem, DeadlineItem<QueueEntry>, Broke
     return !this.failure && this.#attempt?.isDelayed?.() === true;
   }
 
-  /** Whether the caller has passed a signal. */
-  get isCancelable(): boolean {
-    return this.#stopListening !== undefined;
-  }
-
   get key(): string | undefined {
     return this.message.fields.key;
   }

@@ -2,13 +2,12 @@ import type { ClientContext } from "../../context.ts";
 import type { Deadlines } from "../../lib/deadlines.ts";
 import { SendProgress } from "../diagnostics/send-progress.ts";
 import type { SendStalls } from "../diagnostics/send-stalls.ts";
-import type { CaptureInput, SendAttemptHook } from "../hooks.ts";
+import type { SendAttemptHook } from "../hooks.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { TopicProducer } from "../setup/registration.ts";
 import { createPartitionSender, type PartitionSender } from "./partition-sender.ts";
 import type { QueueEntry, SettlementListener } from "./queue-entry.ts";
 import { createQueueLimit, type QueueLimit } from "./queue-limit.ts";
-import type { CreateGate, GateProvider } from "./send-gate.ts";
 import { createSendQueue, type SendQueue } from "./send-queue.ts";
 
 /** The send dependencies shared by all producers of a client. */
@@ -17,8 +16,6 @@ export interface SendContext extends ClientContext {
   readonly deadlines: Deadlines<QueueEntry>;
   readonly sendStalls: SendStalls;
   readonly onSendAttempt: SendAttemptHook | undefined;
-  /** Set on runtimes that can read a broker's metrics. */
-  readonly gatesFor?: GateProvider | undefined;
 }
 
 /** A producer's queue and senders. Created on first use, because many producers never send. */
@@ -31,25 +28,19 @@ export interface SendPipeline {
 }
 
 export function createSendPipeline(
-  { cluster, options: { maxMessageBytes }, deadlines, sendStalls, onSendAttempt, gatesFor }: SendContext,
+  { cluster, options: { maxMessageBytes }, deadlines, sendStalls, onSendAttempt }: SendContext,
   options: ResolvedProducerOptions,
   topicProducers: readonly TopicProducer[],
-  captureInput?: CaptureInput,
 ): SendPipeline {
   const { order, resend, maxInFlight, maxQueuedMessages: maxMessages, maxQueuedBytes: maxBytes } = options;
   // Limit the expected wait as well as the queue size. With a slow broker, messages in a full queue would time out.
-  // The same applies to slow consumers, so no more messages are admitted than the gates will let pass.
-  const wouldBeLate = (messages: number, bytes: number): boolean =>
-    queue.wouldBeLate(messages, bytes) ||
-    (createGate !== undefined && senders.some(({ gate }) => gate?.isFull(messages - limit.messages())));
+  const wouldBeLate = (messages: number, bytes: number): boolean => queue.wouldBeLate(messages, bytes);
   const limit: QueueLimit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate });
   const { topic, failoverHoldMs } = options;
-  const gated = { options, topicProducers, captureInput, pendingCount: limit.messages, isPaced: limit.isPaced };
-  const createGate: CreateGate | undefined = options.waitForConsumers ? gatesFor?.(gated) : undefined;
   const senders: PartitionSender[] = topicProducers.map((topicProducer) => {
     const destination = { name: topicProducer.topic, topic };
     const senderOptions = { destination, order, resend, maxInFlight, failoverHoldMs, maxMessageBytes, onSendAttempt };
-    return createPartitionSender(cluster, topicProducer, { ...senderOptions, createGate });
+    return createPartitionSender(cluster, topicProducer, senderOptions);
   });
   const onSettled: SettlementListener["settled"] = (entry, error) => progress.onSettled(entry, error);
   const queue = createSendQueue(options, senders, limit, deadlines, cluster.events.tally, onSettled);

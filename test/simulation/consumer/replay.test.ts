@@ -8,7 +8,7 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/orders";
 const deadLetter = "/default/dead-orders";
 const create = { dispatch: "reliable" } as const;
-const finished = { kept: 0, mayHaveLost: false, hasFailedAgain: false, isFinished: true };
+const finished = { kept: 0, hasFailedAgain: false, isFinished: true };
 
 async function start(sim: Simulation, options: BrokerOptions = {}, partitions?: number) {
   const fixture = await setUp(sim, options);
@@ -216,40 +216,6 @@ scenario.each([
     expect([billing.handled.map(({ id }) => id), audit.texts()]).toEqual([["order 1"], expected]);
   },
 );
-
-scenario.each([
-  [250, false],
-  [256, false],
-  [300, true],
-])("of %i dead letters, the result reports a loss: %s", async (sim, count, mayHaveLost) => {
-  const { send, serve, letters, replay } = await start(sim, { generation: "0.15", faults: ["lag-is-lost"] });
-  const orders = Array.from({ length: count }, (_, i) => `order ${i}`);
-  const billing = await serve("billing", [...orders]);
-  for (const [i, order] of orders.entries()) {
-    await send(order);
-    if (i % 50 === 49) {
-      await letters(i + 1);
-    }
-  }
-  await letters(count);
-  billing.fix();
-  expect(await replay()).toEqual({ ...finished, replayed: Math.min(count, 266), mayHaveLost });
-  expect(await replay()).toEqual({ ...finished, replayed: 0 });
-});
-
-scenario("reports a small loss behind the dead letters that were already dispatched", async (sim) => {
-  const { danube, replay, cluster, serve } = await start(sim, { generation: "0.15", faults: ["lag-is-lost"] });
-  await serve("billing");
-  // A real broker also fills the window of a subscription whose consumer has left.
-  const reader = await danube.subscribe({ topic: deadLetter, subscription: "dead-letters", create });
-  const attributes = { "x-original-topic": topic, "x-original-subscription": "billing" };
-  for (let i = 0; i < 270; i++) {
-    await cluster.publish(deadLetter, `order ${i}`, { attributes });
-  }
-  await sim.sleep(1_000);
-  await reader.close();
-  expect(await replay()).toEqual({ ...finished, replayed: 266, mayHaveLost: true });
-});
 
 scenario.each([
   ["0.15", undefined],

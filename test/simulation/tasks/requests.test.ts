@@ -1,4 +1,4 @@
-import { expect, vi } from "vitest";
+import { expect } from "vitest";
 import type { Danube, Handler, InstrumentedClient } from "../../../src/entries/main.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { failure, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
@@ -7,27 +7,18 @@ import { scenario } from "../harness/scenario.ts";
 const [topic, replies] = ["/default/prices", "/default/_replies"];
 const service = { topic, subscription: "service", create: { dispatch: "reliable" } } as const;
 
-scenario.slow.each(["0.15", "0.17", "0.23"])(
-  "limits a burst to 200 in-flight requests (Danube %s)",
-  async (sim, generation) => {
-    const { danube, cluster, admin } = await setUp(sim, {
-      generation,
-      faults: generation === "0.15" ? "0.15.1" : generation,
-      brokers: 3,
-    });
-    const prices = await sim.spawn().connect().subscribe(service);
-    const both = await Promise.all([0, 1].map(() => danube.createRequester({ topic })));
-    const all = Promise.all(numberedTexts(700).map(async (text, i) => (await both[i % 2]?.request(text))?.text()));
-    await sim.eventually(() => expect(cluster.messages(topic).length).toBe(200), shortWaitMs);
-    await sim.sleep(100);
-    expect(cluster.messages(topic)).toHaveLength(200);
-    void prices.run(({ text, reply }) => reply(text()));
-    expect(await all).toEqual(numberedTexts(700));
-    expect([(await admin.subscriptions.list(replies)).length, warningsOf(danube)]).toEqual([1, []]);
-    await danube.close();
-    expect(await admin.subscriptions.list(replies)).toHaveLength(generation === "0.15" ? 1 : 0);
-  },
-);
+scenario.slow("sends a burst of requests at once, and gets every reply", async (sim) => {
+  const { danube, cluster, admin } = await setUp(sim, { brokers: 3 });
+  const prices = await sim.spawn().connect().subscribe(service);
+  const both = await Promise.all([0, 1].map(() => danube.createRequester({ topic })));
+  const all = Promise.all(numberedTexts(700).map(async (text, i) => (await both[i % 2]?.request(text))?.text()));
+  await sim.eventually(() => expect(cluster.messages(topic).length).toBe(700), shortWaitMs);
+  void prices.run(({ text, reply }) => reply(text()));
+  expect(await all).toEqual(numberedTexts(700));
+  expect([(await admin.subscriptions.list(replies)).length, warningsOf(danube)]).toEqual([1, []]);
+  await danube.close();
+  expect(await admin.subscriptions.list(replies)).toEqual([]);
+});
 
 scenario("supports replies with different schemas on one reply topic", async (sim) => {
   const { app, danube } = await setUp(sim);
@@ -230,15 +221,4 @@ scenario("the first reply of a wrapped JSON schema is encoded from the original 
   void (await danube.subscribe(service)).run(({ reply }) => reply(opens, { schema }));
   const { request } = await danube.createRequester({ topic });
   expect((await request("when")).json()).toBe(true);
-});
-
-scenario.slow("queued requests hold no encoded copies of a string", async (sim) => {
-  const { danube } = await setUp(sim);
-  const prices = await danube.subscribe(service);
-  const encode = vi.fn((text: string) => new TextEncoder().encode(text));
-  const { request } = await danube.createRequester({ topic, schema: { subject: undefined, encode } });
-  const echoes = Promise.all(Array.from({ length: 205 }, async () => (await request("document")).text()));
-  expect(encode).toHaveBeenCalledTimes(200);
-  void prices.run(({ text, reply }) => reply(text()));
-  expect(await echoes).toEqual(Array(205).fill("document"));
 });

@@ -1,8 +1,6 @@
 import { expect, test } from "vitest";
 import { sampleTopic } from "../../../src/backlog/metrics-page.ts";
 import { conventionalMetricsUrl, resolveMetricsUrls } from "../../../src/backlog/metrics-urls.ts";
-import { connect } from "../../../src/entries/main.ts";
-import { connect as connectWeb } from "../../../src/entries/web.ts";
 
 test("samples only the series of one topic", () => {
   const page = String.raw`# TYPE danube_topic_messages_in_total counter
@@ -44,18 +42,4 @@ test("completes the addresses of the metrics option", () => {
     "http://b:9040/metrics",
     "https://c/prometheus",
   ]);
-});
-
-test.each([true, "", [], 9_040, [9_040], "ftp://a", "http://user:secret@a:9040"])(
-  "rejects the metrics option %j",
-  (metrics) => {
-    const create = () => connect({ brokers: "a:6650", metrics: metrics as never });
-    expect(create).toThrow(/^"metrics" must/);
-    expect(create).not.toThrow(/secret/);
-  },
-);
-
-test("an entry point that cannot read metrics accepts only false", () => {
-  expect(() => connectWeb({ brokers: "a:6650", metrics: "a:9040" })).toThrow("requires Node, Deno or Bun");
-  expect(connectWeb({ brokers: "a:6650", metrics: false }).status().state).toBe("open");
 });

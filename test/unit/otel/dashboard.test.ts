@@ -30,7 +30,7 @@ const labelsIn = (text: string) =>
 
 beforeAll(async () => {
   const sdk = startSdk();
-  await using broker = await startBroker({ generation: "0.15", metrics: true });
+  await using broker = await startBroker();
   const topic = "/default/dashboard";
   const telemetry = openTelemetry(api);
   // A real stall would take too long.
@@ -39,13 +39,11 @@ beforeAll(async () => {
     telemetry.instrument({ ...client, status: () => ({ ...client.status(), stalls }) });
   await using danube = connect({
     brokers: broker.urls,
-    metrics: broker.metricsUrls,
     telemetry: { ...telemetry, instrument },
   });
   const orders = await danube.subscribe({ topic, subscription: "billing", create: { dispatch: "reliable" } });
   const { send } = await danube.createProducer({ topic });
-  // Enough for the producer to read the backlog.
-  await Promise.all(Array.from({ length: 20 }, () => send("a")));
+  await send("a");
   await expect(send("x".repeat(5_000_000))).rejects.toThrow();
   await orders.run(() => {}, { limit: 1 });
   await orders.flush();
