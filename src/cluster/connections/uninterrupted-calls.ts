@@ -22,6 +22,8 @@ export interface UninterruptedCalls {
    * continues.
    */
   run<T>(url: string, limits: { timeoutMs: number; signal?: AbortSignal | undefined }, start: StartCall<T>): Promise<T>;
+  /** Makes `finish`, and a Worker, also wait for a sequence of calls. */
+  keepOpenUntil(task: Promise<unknown>): void;
   /** Waits for the calls in flight, for a few seconds at most. Returns a promise only if there are any. */
   finish(timeoutMs?: number): Promise<void> | undefined;
   /** Cancels the calls in flight. */
@@ -52,6 +54,12 @@ export function createUninterruptedCalls(waitUntil?: WaitUntil): UninterruptedCa
         inFlight.set(controller, call);
         waitUntil?.(call);
       }),
+    keepOpenUntil(task) {
+      const key = new AbortController();
+      const settled = Promise.allSettled([task]).then(() => inFlight.delete(key));
+      inFlight.set(key, settled);
+      waitUntil?.(settled);
+    },
     finish(timeoutMs = closeTimeoutMs) {
       if (inFlight.size === 0 || timeoutMs === 0) {
         return undefined;

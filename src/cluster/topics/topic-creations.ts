@@ -1,5 +1,6 @@
 import { unlessAborted } from "../../lib/abort.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
+import { createKeyedLock, type KeyedLock } from "../../lib/keyed-lock.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
@@ -18,6 +19,11 @@ export function hasCreatedTopic(reason: unknown): boolean {
  * brokers then serve the topic.
  */
 export interface TopicCreations {
+  /**
+   * Held during a Subscribe, under the key `${topic} ${subscription}`, because overlapping first Subscribe calls replace
+   * each other's subscription.
+   */
+  readonly lock: KeyedLock;
   /**
    * Runs `operation`, unless a creation of the topic is in flight or has just finished. In that case, waits briefly and
    * rejects with a `CallFailure` of kind `"refused"`, so that the caller repeats its lookup.
@@ -151,6 +157,7 @@ export function createTopicCreations(
   }
 
   return {
+    lock: createKeyedLock(),
     async attempt(topic, operation, signal) {
       const pending = inFlight.get(topic);
       if (pending) {
