@@ -10,7 +10,6 @@ import type { ClientContext } from "../context.ts";
 import { DanubeError } from "../errors.ts";
 import { checkOptions } from "../lib/check.ts";
 import { taskId } from "../producer/task-attributes.ts";
-import { runUnlessBlocked } from "../protocol/blocked-dispatcher.ts";
 
 /** Options for `cancel`. */
 export interface CancelOptions {
@@ -53,19 +52,9 @@ export async function cancel(
   return task;
 }
 
-/**
- * Cancels a task in one topic or partition. The broker records the cancellation first, so queued messages are skipped
- * even if a subscription is blocked.
- */
 async function cancelInPartition(cluster: Cluster, topic: string, task: string, signal: AbortSignal): Promise<void> {
   recordCanceled(topic, task);
-  const response = await queryOwner(cluster, feature, topic, signal, (query, target) =>
-    runUnlessBlocked(cluster, { target, topic, signal }, ({ timeoutMs }) =>
-      query(cancelTaskTree, { topicName: topic, rootMsgId: task }, timeoutMs),
-    ),
+  await queryOwner(cluster, feature, topic, signal, (query) =>
+    query(cancelTaskTree, { topicName: topic, rootMsgId: task }),
   );
-  if (response === "blocked") {
-    const problem = `the broker for ${topic} did not confirm the cancellation of task ${task}: a subscription on an idle topic can block until the next publish`;
-    cluster.events.warn("CANCEL_UNCONFIRMED", `${problem}; handlers in other processes may continue until then`);
-  }
 }

@@ -39,7 +39,7 @@ export function rejectTopicOption(label: string, options: object | undefined): v
 
 /**
  * Maps a route to a topic name. A route is a pattern that Nest has normalized to a string. Dots are replaced along with
- * other punctuation, because Danube 0.16 and earlier reject dots in topic names.
+ * other punctuation. The mapping must not change, because it names existing topics.
  */
 export function topicOf(route: string, namespace: string = "default"): string {
   return /^\/[^/]+\/./.test(route) ? route : `/${namespace}/${route.match(/[\p{Alphabetic}\d_-]+/gu)?.join("-") ?? ""}`;

@@ -115,9 +115,7 @@ export function createDeadLetterPublisher<T>(
       if (++total === 1) {
         const problem = `message ${publicId(delivery)} failed (${latestReason}) and was dead-lettered to ${topic}`;
         const hint = `its subscription "${deadLetterSubscription}" keeps the dead letters for "danube-js dead-letters replay", and reading it removes them`;
-        const limit =
-          'Danube 0.17 and earlier keep only 256, so let a "deadLetter" function store them if more can fail';
-        events.warn("DEAD_LETTERED", `${problem}; ${hint}; ${limit}`);
+        events.warn("DEAD_LETTERED", `${problem}; ${hint}`);
       }
     },
     async close() {

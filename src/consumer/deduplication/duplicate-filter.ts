@@ -59,7 +59,7 @@ export class DuplicateFilter {
   readonly #deliver: (delivery: Delivery) => void;
   /**
    * Partitions whose messages are held back to preserve order, because the previous consumer is still handling the
-   * original of a duplicate, or a duplicate may be the result of a seek.
+   * original of a duplicate.
    */
   #blockedSources: DeliverySource[] = [];
 
@@ -210,17 +210,9 @@ export class DuplicateFilter {
   /** Discards a duplicate of a handled message, unless the subscription may have been rewound. */
   #onHandledAgain(delivery: Delivery): void {
     const { source, attempts } = delivery;
-    const rewindCheck = attempts === 0 && this.#handledIds.checkForRewind(delivery);
-    if (rewindCheck) {
+    if (attempts === 0 && this.#handledIds.forgetIfRewound(delivery)) {
       this.waiting.add(delivery);
-      this.#blockedSources.push(source);
-      void rewindCheck.then(() => {
-        for (const waiting of this.waiting) {
-          // A rewind changes the keys.
-          waiting.deduplicationKey = undefined;
-        }
-        this.#admitWaiting();
-      });
+      this.#admitWaiting();
     } else {
       // A message that was parked has been counted as received.
       this.count += attempts === 0 ? 1 : 0;
@@ -281,6 +273,8 @@ export class DuplicateFilter {
   #admitWaiting(candidates: Iterable<Delivery> = this.waiting): void {
     this.#blockedSources = [];
     for (const delivery of [...candidates].filter((candidate) => this.waiting.delete(candidate))) {
+      // A rewind changes the keys.
+      delivery.deduplicationKey = undefined;
       this.admit(delivery);
     }
   }

@@ -1,22 +1,13 @@
 import type { ClientContext } from "../../context.ts";
-import { now } from "../../lib/time.ts";
 import { delay } from "../../lib/timers.ts";
-import { isTimeout } from "../../protocol/blocked-dispatcher.ts";
 import { attribute } from "../../wire/attributes.ts";
-import type { Delivery, DeliverySource } from "../delivery.ts";
+import type { Delivery } from "../delivery.ts";
 import { extendLease } from "../partition/extend-visibility.ts";
 import { wasCanceledLocally } from "./canceled-tasks.ts";
 import { continueIfExpired, isExpiredJob } from "./expired-jobs.ts";
 
 const pollIntervalMs = 2_000;
 const maxConcurrentCalls = 64;
-
-/** A partition whose subscription does not respond. */
-interface BlockedPartition {
-  /** The time of the first timeout. */
-  readonly since: number;
-  nextPollAt: number;
-}
 
 /**
  * Detects canceled tasks by periodically requesting a zero-length lease extension for each task message. Brokers do
@@ -26,7 +17,6 @@ export class CancellationPoller {
   readonly #client: ClientContext;
   /** The watched messages, each mapped to whether the broker reported it as gone in the previous poll. */
   readonly #watched = new Map<Delivery, boolean>();
-  readonly #blocked = new WeakMap<DeliverySource, BlockedPartition>();
   #isRunning = false;
 
   constructor(client: ClientContext) {
@@ -35,8 +25,6 @@ export class CancellationPoller {
 
   add(delivery: Delivery): void {
     const { attributes } = delivery.message;
-    // A delivery shows that the subscription has resumed.
-    this.#blocked.delete(delivery.source);
     if (
       (attribute.root in attributes || attribute.parent in attributes) &&
       delivery.source.dispatch !== "non-reliable"
@@ -83,20 +71,9 @@ export class CancellationPoller {
     if (expectsAck === undefined || isExpiredJob(delivery)) {
       return false;
     }
-    // A blocked subscription does not respond, so only cancellations made by this process are known.
-    if (!this.#claimPoll(source)) {
-      return wasCanceledLocally(message);
-    }
     const { target } = await cluster.ownership.owner(message.msgId?.topicName ?? "", signal);
     const limits = { timeoutMs: pollIntervalMs, signal };
-    const response = await extendLease(cluster.brokers, target, message, source.subscription, 0, limits).catch(
-      (reason) => (isTimeout(reason) ? ("blocked" as const) : Promise.reject(reason)),
-    );
-    if (response === "blocked") {
-      this.#blocked.set(source, this.#blocked.get(source) ?? { since: now(), nextPollAt: now() });
-      return wasCanceledLocally(message);
-    }
-    this.#blocked.delete(source);
+    const response = await extendLease(cluster.brokers, target, message, source.subscription, 0, limits);
     if (response === "extended") {
       source.markReliable();
     }
@@ -114,22 +91,5 @@ export class CancellationPoller {
     }
     // A new owner may not have dispatched the message yet.
     return response === "gone" && (expectsAck || wasGone === true) && !continueIfExpired(delivery, cluster.events);
-  }
-
-  /**
-   * Whether a message may be polled now. Each unanswered poll stays in the subscription's queue until the next publish,
-   * and a full queue blocks its consumers. A blocked partition is therefore polled for only one message, at intervals
-   * that double.
-   */
-  #claimPoll(source: DeliverySource): boolean {
-    const blocked = this.#blocked.get(source);
-    if (!blocked) {
-      return true;
-    }
-    if (now() < blocked.nextPollAt) {
-      return false;
-    }
-    blocked.nextPollAt = now() + Math.max(pollIntervalMs, now() - blocked.since);
-    return true;
   }
 }

@@ -3,8 +3,8 @@ import { attribute } from "../../wire/attributes.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import { tasksOf, wasCanceledLocally } from "./canceled-tasks.ts";
 
-// Danube 0.17 or later drops every expired unacknowledged message when any task on the topic is canceled, and after a
-// topic move. No other consumer will receive a dropped message, so the running handler must be allowed to finish.
+// Brokers drop every expired unacknowledged message when any task on the topic is canceled, and after a topic move. No
+// other consumer will receive a dropped message, so the running handler must be allowed to finish.
 
 /** How far the local clock may be behind the broker's clock. */
 const maxClockSkewMs = 2_000;
