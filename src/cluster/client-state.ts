@@ -4,7 +4,6 @@ import type { LastResponses } from "./connections/last-response.ts";
 import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
-import { NewTopics } from "./routing/new-topics.ts";
 import { createSeeds, type Seeds } from "./routing/seed-selector.ts";
 import { type CreationState, createCreationState } from "./topics/topic-creations.ts";
 
@@ -19,7 +18,6 @@ export interface ClientState {
   readonly addressing: AddressResolver;
   readonly tokenState: TokenState;
   readonly creationState: CreationState;
-  readonly newTopics: NewTopics;
   readonly failovers: FailoverRecords;
 }
 
@@ -33,7 +31,6 @@ export function createClientState(options: ClusterOptions): ClientState {
     addressing: createAddressResolver(options),
     tokenState: { cached: undefined, recent: [] },
     creationState: createCreationState(),
-    newTopics: new NewTopics(),
     failovers: new Map(),
   };
 }

@@ -1,7 +1,7 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { isBrokerLost } from "../cluster/errors/disruption.ts";
 import { partitionIndexOf } from "../cluster/names/topic-name.ts";
-import { findLayout, hasNewPartition, suspectNew, waitForPartitions } from "../cluster/operations/find-layout.ts";
+import { findLayout, hasNewPartition, waitForPartitions } from "../cluster/operations/find-layout.ts";
 import type { DispatchState } from "../cluster/topics/dispatch.ts";
 import { partitionCount, type TopicLayout } from "../cluster/topics/partition-layout.ts";
 import { DanubeError } from "../errors.ts";
@@ -90,7 +90,6 @@ export class PartitionSet {
     if (hasNewPartition(cluster, topic, count) || (count > 0 && count < (create?.partitions ?? 0))) {
       const latest = await findLayout(cluster, topic, signal);
       if (partitionCount(latest) > count) {
-        suspectNew(cluster, topic, latest);
         await openAll(latest);
       }
     }
@@ -231,9 +230,6 @@ export class PartitionSet {
         break;
       }
       if (layout.kind !== "none") {
-        if (missingSince !== undefined) {
-          suspectNew(cluster, topic, layout);
-        }
         return layout;
       }
       missingSince ??= now();
@@ -272,18 +268,9 @@ export class PartitionSet {
     return mustBeReliable ? { dispatch: "reliable", partitions } : { ...create, partitions };
   }
 
-  /** Runs a creation when it is its turn. The next one starts once this topic is assigned and only has to be loaded. */
-  async #limitCreations(signal: AbortSignal, create: () => Promise<void>): Promise<void> {
-    const { cluster, lock } = this.#host.context;
-    let creation: Promise<void> | undefined;
-    const untilAssigned = () =>
-      new Promise<unknown>((resolve) => {
-        const stopWatching = cluster.waits.watch(this.#host.options.topic, resolve);
-        creation = create().finally(stopWatching);
-        creation.then(resolve, resolve);
-      });
-    await lock(`create ${creationCount++ % maxConcurrentCreations}`, signal, untilAssigned);
-    await creation;
+  /** Runs a creation when it is its turn. */
+  #limitCreations(signal: AbortSignal, create: () => Promise<void>): Promise<void> {
+    return this.#host.context.lock(`create ${creationCount++ % maxConcurrentCreations}`, signal, create);
   }
 
   /** Creates and returns a consumer for each selected partition that does not have one yet. */

@@ -1,9 +1,11 @@
-import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { Cluster } from "../cluster.ts";
 import { classify } from "../errors/error-table.ts";
 import { recover } from "../errors/recovery.ts";
-import { settleMs } from "../routing/new-topics.ts";
 import { brokerTopicNames, partitionCount, type TopicLayout } from "../topics/partition-layout.ts";
+
+/** How long another client may take to create the next partition of a topic. */
+const partitionCreationMs = 1_000;
 
 /** Looks up a topic's partition layout, retrying while brokers are unavailable. Rejects with `DanubeError`. */
 export function findLayout(
@@ -34,23 +36,16 @@ export async function waitForPartitions(
   if (layout.kind !== "partitioned" || layout.partitions >= expected) {
     return layout;
   }
-  await cluster.waits.until(topic, now() + settleMs, signal);
+  await sleep(partitionCreationMs, signal);
+  signal.throwIfAborted();
   const latest = await findLayout(cluster, topic, signal);
   if (partitionCount(latest) <= layout.partitions) {
     return latest;
   }
-  suspectNew(cluster, topic, latest);
   return waitForPartitions(cluster, topic, latest, expected, signal);
 }
 
-/** Records that a topic has just appeared, so that it or its partitions have yet to settle. */
-export function suspectNew({ newTopics }: Cluster, topic: string, layout: TopicLayout): void {
-  for (const name of brokerTopicNames(topic, partitionCount(layout))) {
-    newTopics.suspect(name);
-  }
-}
-
 /** Whether a partition was found new, in which case `partitions` may have been counted during the creation. */
-export function hasNewPartition({ newTopics }: Cluster, topic: string, partitions: number): boolean {
-  return partitions > 0 && brokerTopicNames(topic, partitions).some((name) => newTopics.has(name));
+export function hasNewPartition({ ownership }: Cluster, topic: string, partitions: number): boolean {
+  return partitions > 0 && brokerTopicNames(topic, partitions).some(ownership.isNew);
 }

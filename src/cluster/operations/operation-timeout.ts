@@ -8,10 +8,7 @@ import type { Cluster } from "../cluster.ts";
 export interface CallLimits {
   /** The operation's name in error messages. */
   name: string;
-  /**
-   * A structured form of `name`, which lets the CLI write a custom timeout message. The timeout
-   * excludes the waits for this topic; see routing/topic-waits.ts.
-   */
+  /** A structured form of `name`, which lets the CLI write a custom timeout message. */
   operation?: TopicOperation;
   timeoutMs: number;
   /** Whether the timeout excludes the time for which the process is frozen. */
@@ -28,28 +25,12 @@ export interface CallLimits {
  * aborted afterwards, to cancel any remaining calls.
  */
 export async function runWithTimeout<T>(
-  { outages, tokenOutage, waits }: Cluster,
+  { outages, tokenOutage }: Cluster,
   { name, operation, timeoutMs, excludesPauses, closing, signal }: CallLimits,
   fn: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const startTimer = excludesPauses ? expireAfterRunning : expireAfter;
-  let extensionMs = 0;
-  const stopWatching = operation && waits.watch(operation.topic, (ms) => (extensionMs += ms));
-
-  function startExtensibleTimer(onExpired: () => void): () => void {
-    let cancel = startTimer(extendOrExpire, timeoutMs);
-    function extendOrExpire(): void {
-      if (extensionMs > 0 && !limit.signal.aborted) {
-        cancel = startTimer(extendOrExpire, Math.ceil(extensionMs));
-        extensionMs = 0;
-      } else {
-        onExpired();
-      }
-    }
-    return () => cancel();
-  }
-
-  const limit = createTimeLimit(startExtensibleTimer, [closing, signal]);
+  const limit = createTimeLimit((onExpired) => startTimer(onExpired, timeoutMs), [closing, signal]);
   const stopTracking = outages.trackOperation(timeoutMs);
   try {
     return await fn(limit.signal);
@@ -76,7 +57,6 @@ export async function runWithTimeout<T>(
     throw reason;
   } finally {
     limit.end();
-    stopWatching?.();
     stopTracking();
   }
 }

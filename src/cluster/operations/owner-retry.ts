@@ -1,9 +1,15 @@
 import type { DanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Classification } from "../errors/error-table.ts";
 import { type RecoveryOptions, recover } from "../errors/recovery.ts";
 import type { Owner } from "../routing/ownership.ts";
+import { pollDelayMs } from "../routing/redirects.ts";
+import { hasCreatedTopic } from "../topics/topic-creations.ts";
+
+/** How long to poll for the leader's assignment of a new topic. After that, the caller's retries report the delay. */
+const assignmentTimeoutMs = 2_000;
 
 /** A call that only a topic's owner can handle. */
 export interface OwnerCall<T> extends Pick<RecoveryOptions, "wait"> {
@@ -11,8 +17,6 @@ export interface OwnerCall<T> extends Pick<RecoveryOptions, "wait"> {
   topic: string;
   /** Stops the retries when aborted. */
   signal: AbortSignal;
-  /** Whether the call waits until a new topic has settled; see routing/new-topics.ts. */
-  needsSettledOwner?: boolean | undefined;
   /** Whether consecutive requests must reach the same broker; see `Ownership.requireLookup`. */
   needsLookup?: boolean;
   /** Sends the call to the currently known owner. */
@@ -26,7 +30,7 @@ export interface OwnerCall<T> extends Pick<RecoveryOptions, "wait"> {
 /** Calls the topic's owner and retries transient failures, following the topic if it moves. */
 export function retryOnOwner<T>(
   cluster: Cluster,
-  { topic, signal, needsSettledOwner, needsLookup, call, classify, onRetry, wait }: OwnerCall<T>,
+  { topic, signal, needsLookup, call, classify, onRetry, wait }: OwnerCall<T>,
 ): Promise<T> {
   const { ownership, backoff, events } = cluster;
   let owner: Owner | undefined;
@@ -35,8 +39,16 @@ export function retryOnOwner<T>(
     if (needsLookup) {
       ownership.requireLookup(topic);
     }
-    owner = await (needsSettledOwner ? findSettledOwner(cluster, topic, signal) : ownership.owner(topic, signal));
-    return call(owner);
+    owner = await ownership.owner(topic, signal);
+    return call(owner).catch(async (reason) => {
+      if (!hasCreatedTopic(reason)) {
+        throw reason;
+      }
+      // A backoff would overshoot the assignment, and report a healthy creation as a failure.
+      owner = undefined;
+      owner = await waitForAssignment(cluster, topic, signal);
+      return call(owner);
+    });
   };
   return recover(attempt, {
     backoff,
@@ -50,18 +62,18 @@ export function retryOnOwner<T>(
   });
 }
 
-/** Looks up a topic's owner. If the topic is new, waits until it has settled, and looks again. Does not retry. */
-export async function findSettledOwner(
-  { ownership, newTopics, waits }: Cluster,
-  topic: string,
-  signal: AbortSignal,
-): Promise<Owner> {
+/**
+ * Polls for the owner of a topic that has just been created. The owner is still unassigned if the wait expires. Rejects
+ * like a lookup.
+ */
+export async function waitForAssignment({ ownership }: Cluster, topic: string, signal: AbortSignal): Promise<Owner> {
+  const startedAt = now();
   for (;;) {
-    const startedAt = now();
     const owner = await ownership.owner(topic, signal);
-    if (!owner.assigned || !newTopics.mayChangeOwner(topic)) {
+    const waitedMs = now() - startedAt;
+    if (owner.assigned || waitedMs >= assignmentTimeoutMs) {
       return owner;
     }
-    await waits.until(topic, newTopics.settledAt(topic), signal, now() - startedAt);
+    await sleep(pollDelayMs(waitedMs), signal);
   }
 }

@@ -2,7 +2,6 @@ import { hedge } from "../../lib/hedge.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type Target, targetKey } from "../connections/connection-pool.ts";
 import type { LookupContext, LookupResponse } from "./lookup-context.ts";
-import { findOwner, wildcardsFor } from "./owner-search.ts";
 import { hedgeDelayMs } from "./seed-selector.ts";
 
 /** How long an owner may take to respond before other brokers are queried about its topic. */
@@ -31,10 +30,7 @@ export async function waitForNewOwner(
   async function poll(): Promise<LookupResponse | undefined> {
     const first = await hedge(candidates, (target) => query(target), { hedgeDelayMs, isFinal: () => signal.aborted });
     const response = first.type === "redirect" && isOtherBroker(first) ? await query(first.target) : first;
-    // A broker that is named but does not serve the topic suggests a similar name, behind which a proxy hides the owner.
-    const isAmbiguous = response.type === "redirect" && isOtherBroker(response);
-    const found = isAmbiguous ? await findOwner({ query }, wildcardsFor(response.target)) : response;
-    return found?.type === "connect" && isOtherBroker(found) ? found : undefined;
+    return response.type === "connect" && isOtherBroker(response) ? response : undefined;
   }
 
   while (candidates.length > 0 && !signal.aborted) {
@@ -42,7 +38,7 @@ export async function waitForNewOwner(
     if (response && !signal.aborted) {
       return response;
     }
-    // A redirect may match a similar topic name (see redirects.ts), so the new owner must be queried directly in turn.
+    // A broker that is cut off from the leader keeps naming the former owner.
     candidates.push(candidates.shift() as Target);
     await sleep(pollMs, signal);
   }

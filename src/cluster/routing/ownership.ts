@@ -18,33 +18,29 @@ export interface Owner {
    * `target` is a seed broker that can create the topic.
    */
   readonly assigned: boolean;
-  /**
-   * Whether the broker itself claimed the topic with a Connect response. If so, the lookup cannot have matched another
-   * topic with a similar name.
-   */
+  /** Whether the broker itself claimed the topic in a lookup. A seed that has accepted a producer has not. */
   readonly isAuthoritative: boolean;
 }
 
-/** What earlier lookups have shown about a topic. */
-export interface TopicHistory {
-  /** If a topic that had an owner is found without one, it is moving rather than new. */
-  hadOwner: boolean;
-}
-
-/** Looks up the broker that serves a topic. Rejects with `CallFailure`. */
-export type Lookup = (topic: string, signal: AbortSignal, history?: TopicHistory) => Promise<Owner>;
+/**
+ * Looks up the broker that serves a topic. Calls `onLoading` if that broker has yet to load it. Rejects with
+ * `CallFailure`.
+ */
+export type Lookup = (topic: string, signal: AbortSignal, onLoading?: () => void) => Promise<Owner>;
 
 /** The cache of topic owners. */
 export interface Ownership {
   /**
    * Returns the owner from the cache or a lookup. Concurrent callers share one lookup per topic.
    *
-   * A cached owner is used for only one second. A former owner that serves a topic with the same name prefix would
-   * accept a new producer and reclaim the lost topic (see redirects.ts).
+   * A cached owner is used for only one second, because a topic that is called on its former owner may have been deleted,
+   * or may be on its way back.
    */
   owner(topic: string, signal?: AbortSignal): Promise<Owner>;
   /** Returns the owner that was found last, however long ago. */
   latest(topic: string): Owner | undefined;
+  /** Whether a recent lookup has found the topic missing or not yet loaded, as it does for a new or moving topic. */
+  isNew(topic: string): boolean;
   /** Records an owner that no broker has confirmed. `owner()` still performs a lookup for the topic. */
   assume(owner: Owner): void;
   /** Records that the broker accepted a previously unassigned topic. Returns the owner to use from now on. */
@@ -67,12 +63,15 @@ export interface Ownership {
 }
 
 const ownerTtlMs = 1_000;
+const newTopicMs = 10_000;
 
 /** The cache entry of a topic. */
-interface OwnerEntry extends TopicHistory {
+interface OwnerEntry {
   owner: Owner | undefined;
   /** Time at which the owner was last found, on the monotonic clock. */
   foundAt: number;
+  /** Time at which a lookup last found the topic missing or not yet loaded. */
+  foundNewAt: number;
   /** Whether the owner must claim the topic again before it is used. */
   isStale: boolean;
   /** Whether the latest lookup found an owner. If not, the cached one is a seed that has accepted a producer. */
@@ -86,15 +85,11 @@ interface OwnerEntry extends TopicHistory {
 /** The `foundAt` of an entry without a confirmed owner. */
 const neverFound = Number.NEGATIVE_INFINITY;
 
-/**
- * @param mayChangeOwner Whether the cached owner of a topic must not be used.
- * @param isServing Queries whether an owner still serves its topic.
- */
+/** @param isServing Queries whether an owner still serves its topic. */
 export function createOwnership(
   lookup: Lookup,
   events: EventLog,
   sweeper: Sweeper,
-  mayChangeOwner: (topic: string) => boolean = () => false,
   isServing: (owner: Owner, signal: AbortSignal) => Promise<boolean> = async () => false,
 ): Ownership {
   const topics = new Map<string, OwnerEntry>();
@@ -106,7 +101,7 @@ export function createOwnership(
   function getOrCreateEntry(topic: string): OwnerEntry {
     const entry = topics.get(topic) ?? {
       owner: undefined,
-      hadOwner: false,
+      foundNewAt: neverFound,
       foundAt: neverFound,
       isStale: false,
       wasAssigned: true,
@@ -120,7 +115,7 @@ export function createOwnership(
   /** Returns the topic's entry if its owner is recent enough to replace a lookup. */
   function recentEntry(topic: string): OwnerEntry | undefined {
     const entry = topics.get(topic);
-    return entry && now() - entry.foundAt < ownerTtlMs && !mayChangeOwner(topic) ? entry : undefined;
+    return entry && now() - entry.foundAt < ownerTtlMs ? entry : undefined;
   }
 
   /** Unlike a lookup, this takes one round trip and needs no seed. */
@@ -134,22 +129,29 @@ export function createOwnership(
 
   async function find(topic: string, signal: AbortSignal): Promise<Owner> {
     events.tally.lookups++;
-    const evictionsBefore = topics.get(topic)?.evictions;
-    const owner = await lookup(topic, signal, topics.get(topic));
+    const evictionsBefore = topics.get(topic)?.evictions ?? 0;
+    const owner = await lookup(topic, signal, () => markNew(topic));
     signal.throwIfAborted();
+    if (!owner.assigned) {
+      markNew(topic);
+    }
     // An unassigned topic is not cached: the next call creates it and repeats the lookup.
-    if (!owner.assigned || topics.get(topic)?.evictions !== evictionsBefore) {
+    if (!owner.assigned || (topics.get(topic)?.evictions ?? 0) !== evictionsBefore) {
       return owner;
     }
     getOrCreateEntry(topic).wasAssigned = true;
     return cacheOwner(owner);
   }
 
+  function markNew(topic: string): void {
+    getOrCreateEntry(topic).foundNewAt = now();
+    sweeper.add(sweep);
+  }
+
   function cacheOwner(owner: Owner): Owner {
     const entry = getOrCreateEntry(owner.topic);
     entry.foundAt = now();
     entry.isStale = false;
-    entry.hadOwner = true;
     if (entry.refCount === 0) {
       sweeper.add(sweep);
     }
@@ -188,10 +190,9 @@ export function createOwnership(
       return shareLookup(topic, (sharedSignal) => find(topic, sharedSignal), signal);
     },
     latest: (topic) => topics.get(topic)?.owner,
+    isNew: (topic) => now() - (topics.get(topic)?.foundNewAt ?? neverFound) < newTopicMs,
     assume(owner) {
-      const entry = getOrCreateEntry(owner.topic);
-      entry.owner ??= owner;
-      entry.hadOwner = true;
+      getOrCreateEntry(owner.topic).owner ??= owner;
     },
     confirm(owner) {
       const confirmed = owner.assigned ? owner : { ...owner, assigned: true };

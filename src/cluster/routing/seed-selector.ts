@@ -59,7 +59,7 @@ export function createSeeds(urls: readonly string[], lastResponses: LastResponse
         const response = await query(url).catch((reason) => {
           const { kind, message, cause } = reason as Partial<CallFailure>;
           if (kind === "aborted") {
-            // Seeds disagree about a topic with two owners, so a healthy one must not be left.
+            // A query that has merely become unnecessary says nothing about its seed.
             if (cause !== noLongerNeeded) {
               rotateSeeds(url, queriedAt);
             }

@@ -6,7 +6,6 @@ import { sleep } from "../../lib/timers.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { classify } from "../errors/error-table.ts";
 import { withoutPartition } from "../names/topic-name.ts";
-import type { NewTopics } from "../routing/new-topics.ts";
 
 /** Whether a cluster has responded that the call has created the topic, which must now be looked up again. */
 export function hasCreatedTopic(reason: unknown): boolean {
@@ -108,10 +107,7 @@ const pollMs = 50;
 const replicationMs = 1_000;
 const minSweepSize = 16;
 
-export function createTopicCreations(
-  newTopics: NewTopics,
-  { locks, setups, holds }: CreationState = createCreationState(),
-): TopicCreations {
+export function createTopicCreations({ locks, setups, holds }: CreationState = createCreationState()): TopicCreations {
   const inFlight = new Map<string, Promise<unknown>>();
 
   // The map size at which expired entries are removed. Removing them on every call would be slow when many topics are
@@ -179,7 +175,6 @@ export function createTopicCreations(
           return created;
         } catch (reason) {
           if (hasCreatedTopic(reason)) {
-            newTopics.isCluster = true;
             reserve(topic, replicationMs);
           } else {
             locks.delete(topic);
@@ -193,7 +188,6 @@ export function createTopicCreations(
     },
     markServed: (topic) => void locks.delete(topic),
     markRequested(name) {
-      newTopics.markMissing(name);
       // A rejection says nothing about an earlier request.
       const affected = [name, withoutPartition(name)]
         .flatMap((topic) => setups.get(topic) ?? [])
@@ -209,7 +203,6 @@ export function createTopicCreations(
       };
     },
     markCreated(plan, name) {
-      newTopics.isCluster = true;
       register(plan).created.add(name);
     },
     markIncomplete(topic) {

@@ -1,10 +1,8 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
-import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { SubscriptionHooks } from "../hooks.ts";
 
-/** How long a pending `subscribe` may delay the producers of a new topic that has settled. */
-const consumerWaitMs = 1_000;
 const pollMs = 20;
 
 /**
@@ -19,7 +17,7 @@ export interface SubscriptionGate {
 }
 
 export function createSubscriptionGate(
-  { newTopics, topicCreations, waits }: Cluster,
+  { ownership, topicCreations }: Cluster,
   topic: string,
   partitions: number,
   hooks: SubscriptionHooks | undefined,
@@ -27,19 +25,18 @@ export function createSubscriptionGate(
   const names = () => brokerTopicNames(topic, partitions);
 
   function isSubscribing(): boolean {
-    const isRecent = (name: string) => now() < newTopics.settledAt(name) + consumerWaitMs;
-    return hooks?.isSubscribing(topic) === true && names().some(isRecent);
+    return hooks?.isSubscribing(topic) === true && names().some(ownership.isNew);
   }
 
   /** A topic is new for a limited time, which bounds the wait for a setup that hangs. */
   function isSettingUp(): boolean {
-    return topicCreations.isCreatingSubscriptions(topic) && names().some((name) => newTopics.has(name));
+    return topicCreations.isCreatingSubscriptions(topic) && names().some(ownership.isNew);
   }
 
   async function waitWhile(isPending: () => boolean, signal: AbortSignal): Promise<void> {
     while (isPending()) {
-      // The margin keeps a timeout from expiring between two polls.
-      await waits.until(topic, now() + pollMs, signal, pollMs);
+      await sleep(pollMs, signal);
+      signal.throwIfAborted();
     }
   }
 

@@ -123,10 +123,6 @@ class TopicRestorer implements Restorer {
       if (names.join() !== absence.names?.join()) {
         absence.names = names;
         absence.changedAt = now();
-        for (const name of names) {
-          // Whatever outlasts the deletion is new, and has to settle.
-          cluster.newTopics.markMissing(name);
-        }
       }
       if (now() - absence.changedAt >= quietMs) {
         return layoutOf(topic, names);

@@ -41,7 +41,7 @@ export function isInterruption(error: unknown): boolean {
 }
 
 export function createTopicSetups(context: SetupContext): TopicSetups {
-  const { topicCreations, newTopics, waitUntil } = context.cluster;
+  const { topicCreations, ownership, waitUntil } = context.cluster;
   /** The setups that a closing client waits for, including their background work. */
   const { pending: active, keepOpenUntil } = createPendingTasks();
   const backgroundByTopic = new Map<string, Promise<void>>();
@@ -82,7 +82,7 @@ export function createTopicSetups(context: SetupContext): TopicSetups {
       run(options, hooks, { wasMissing: true, isTopicOnly: true }).then(releaseTopicProducers),
     continueWait(options, hooks, onReady) {
       const { topic, subscriptions } = options;
-      if (subscriptions?.length && newTopics.has(topic) && !newTopics.wasMissing(topic)) {
+      if (subscriptions?.length && ownership.isNew(topic)) {
         runUnattended(context, options, async (scope, limited) => {
           const producers = await setUpProducer({ ...context, ...scope }, limited, hooks, {});
           onReady(producers);
