@@ -56,7 +56,6 @@ const layerOrder = [
   "protocol",
   "registry",
   "context.ts",
-  "backlog",
   "provisioning",
   "replay",
   "admin",

@@ -7,67 +7,44 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { BrokerAdmin, type BrokerInfo, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
+import { BrokerAdmin, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { createCredentials, toTokenProvider } from "../cluster/auth/credentials.ts";
 import { isTokenFailure } from "../cluster/auth/token-failure.ts";
-import { type BrokerClient, createBrokerClient } from "../cluster/connections/broker-client.ts";
+import { createBrokerClient } from "../cluster/connections/broker-client.ts";
 import { directTarget } from "../cluster/connections/connection-pool.ts";
 import { createAddressResolver } from "../cluster/routing/address-resolver.ts";
-import { closedError, type DanubeError } from "../errors.ts";
+import { closedError, DanubeError } from "../errors.ts";
 import { createEventLog } from "../events.ts";
 import { unlessAborted } from "../lib/abort.ts";
 import { exponentialBackoff } from "../lib/backoff.ts";
+import { withDetails } from "../lib/error-details.ts";
 import { now } from "../lib/time.ts";
 import { waitFor } from "../lib/timeout.ts";
 import { createSweeper, sleep } from "../lib/timers.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
-import { CallFailure } from "../transport/call-failure.ts";
-import { Unimplemented } from "../wire/code.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
 import type { RpcInvoker, RpcMethod } from "../wire/rpc.ts";
-import { adminAddressOf } from "./admin-address.ts";
 import { classifyAdminError, hasErrorCode, redirectOf } from "./errors.ts";
-import { findLegacyAdminUrl } from "./legacy-port.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
-
-/** Reaches a broker's client port with the admin client's settings. Calls reject with a `CallFailure`. */
-export interface ClientApi {
-  readonly brokers: BrokerClient;
-  readonly attemptTimeoutMs: number;
-  /** Aborts when the admin client closes. */
-  readonly closed: AbortSignal;
-}
 
 /** Calls one broker with `invoke`, which follows no redirect. */
 type Attempt<T> = (invoke: RpcInvoker, broker: { url: string; isRedirected: boolean }) => Promise<T>;
 
 /** Sends requests to the admin API. Calls reject with a `DanubeError`. */
 export interface AdminCalls {
-  /**
-   * Makes a unary call to the admin API.
-   *
-   * @param resource The name of the affected resource, for use in error messages.
-   * @param url The admin URL to call. Defaults to the discovered admin URL.
-   * @param signal Cancels the call.
-   */
+  /** Makes a unary call. `resource` is the name of the affected resource, for use in error messages. */
   call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
     resource: string,
-    url?: string,
-    signal?: AbortSignal,
   ): Promise<MessageShape<O>>;
   /** Returns a function that makes unary calls with the client's `RpcMethod` descriptors. */
-  createInvoker(resource: string, url?: string, signal?: AbortSignal): RpcInvoker;
+  createInvoker(resource: string): RpcInvoker;
   /**
-   * Runs `attempt` against the broker at `url`, and again at each broker that a rejected call redirects to. `call` and
-   * `createInvoker` do this for a single request.
+   * Runs `attempt` against the broker at `url`, or else at a configured one, and again at each broker that a rejected
+   * call redirects to. `call` and `createInvoker` do this for a single request.
    */
-  followRedirects<T>(resource: string, url: string | undefined, attempt: Attempt<T>, signal?: AbortSignal): Promise<T>;
-  /** Resolves an address that a broker advertises to the URL to connect to. */
-  resolveUrl(address: string): Promise<string>;
-  /** Whether a broker responds at its advertised admin address. Unlike a call, a failure keeps the discovered URL. */
-  isReachable(broker: BrokerInfo, signal: AbortSignal): Promise<boolean>;
-  readonly clientApi: ClientApi;
+  followRedirects<T>(resource: string, url: string | undefined, attempt: Attempt<T>): Promise<T>;
   close(): Promise<void>;
 }
 
@@ -94,171 +71,105 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     sweeper,
     maxUnresponsiveMs: timeoutMs,
   });
-  const seeds = urls.flat();
   const addresses = createAddressResolver({
-    seeds,
-    secure: seeds.some((url) => url.startsWith("https:")),
+    seeds: urls,
+    secure: urls.some((url) => url.startsWith("https:")),
     allowInsecure,
     gateway: false,
     mapBrokerUrl,
   });
-  const urlGroups = urls.map((candidates) => [...candidates]);
-  /** The admin URL, discovered on first use. */
-  let discoveredUrl: Promise<string> | undefined;
-  /** The cluster's brokers as last listed. They are tried if no configured URL responds. */
-  let members: readonly BrokerInfo[] = [];
+  /** The configured URL that calls start at, selected on first use. */
+  let selectedUrl: Promise<string> | undefined;
 
-  async function call<I, O>(
-    rpc: RpcMethod<I, O>,
-    request: I,
-    resource: string,
-    url: string,
-    signal = closing.signal,
-  ): Promise<O> {
+  async function call<I, O>(rpc: RpcMethod<I, O>, request: I, resource: string, url: string): Promise<O> {
+    const { signal } = closing;
     try {
       const limits = { timeoutMs, signal, mayCreateTopic: rpc.name === "CreateTopic" };
       const attempt = () => brokers.unary(directTarget(url), rpc, request, limits);
-      return await unlessAborted(retryTokenFailures(attempt, timeoutMs, signal), closing.signal);
+      return await unlessAborted(retryTokenFailures(attempt, timeoutMs, signal), signal);
     } catch (reason) {
-      throw closing.signal.aborted
-        ? closedError("the admin client")
-        : classifyAdminError(rpc.name, reason, resource).error;
+      throw signal.aborted ? closedError("the admin client") : classifyAdminError(rpc.name, reason, resource).error;
     }
-  }
-
-  const listBrokers = async (url: string, signal?: AbortSignal) =>
-    (await call(toRpcMethod(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url, signal)).brokers;
-
-  async function probeAdminUrl(url: string): Promise<string> {
-    try {
-      members = await listBrokers(url);
-    } catch (error) {
-      if (hasErrorCode(error, "UNSUPPORTED")) {
-        const legacyUrl = await findLegacyAdminUrl(url, { listBrokers, mapBrokerUrl });
-        members = await listBrokers(legacyUrl).catch(() => members);
-        return legacyUrl;
-      }
-      // PERMISSION_DENIED proves that this is the admin API, and the token may still allow other calls.
-      if (!hasErrorCode(error, "PERMISSION_DENIED")) {
-        throw error;
-      }
-    }
-    return url;
   }
 
   /**
-   * Tries the configured URLs in order and returns the first admin API URL found. The probe is a read-only request,
-   * because retrying a write on several URLs could apply the write to the wrong cluster.
+   * Returns the first configured URL that serves the admin API. The probe is a read-only request, because retrying a
+   * write on several URLs could apply the write to the wrong cluster.
    */
-  async function discoverAdminUrl(): Promise<string> {
+  async function selectUrl(): Promise<string> {
     const failures: unknown[] = [];
-    for (const candidates of urlGroups) {
-      for (const url of candidates) {
-        try {
-          const adminUrl = await probeAdminUrl(url);
-          // Drop the other candidate URLs of this host, which may belong to another cluster.
-          candidates.splice(0, candidates.length, url);
-          return adminUrl;
-        } catch (error) {
-          if (isTokenFailure(error)) {
-            // The other URLs need the same token.
-            throw error;
-          }
-          failures.push(error);
+    for (const url of urls) {
+      try {
+        await call(toRpcMethod(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url);
+        return url;
+      } catch (error) {
+        // The token may still allow other calls.
+        if (hasErrorCode(error, "PERMISSION_DENIED")) {
+          return url;
         }
+        // The other URLs need the same token.
+        if (isTokenFailure(error)) {
+          throw error;
+        }
+        failures.push(hasErrorCode(error, "UNSUPPORTED") ? noAdminApiError(url, error) : error);
       }
     }
-    return findMemberUrl().catch(() => Promise.reject(failures[0]));
+    throw failures[0];
   }
 
-  /** Returns the admin URL of any broker that still belongs to the cluster. Its address may have been reused. */
-  function findMemberUrl(): Promise<string> {
-    const knownIds = new Set(members.map(({ brokerId }) => brokerId));
-    return Promise.any(
-      members.map(async (member) => {
-        const url = resolve(adminAddressOf(member), seeds[0] as string);
-        const listedBrokers = await listBrokers(url);
-        if (!listedBrokers.some(({ brokerId }) => knownIds.has(brokerId))) {
-          throw new Error(`${url} belongs to another cluster`);
-        }
-        members = listedBrokers;
-        return url;
-      }),
-    );
-  }
-
-  /** Resolves an address that the broker at `sourceUrl` has advertised. */
-  function resolve(address: string, sourceUrl: string): string {
-    const advertised = { connectUrl: address, brokerUrl: "", proxy: false };
-    return addresses.targetOf(advertised, "redirect", directTarget(sourceUrl)).url;
-  }
-
-  function getAdminUrl(): Promise<string> {
-    if (!discoveredUrl) {
-      discoveredUrl = discoverAdminUrl();
-      discoveredUrl.catch(resetAdminUrl);
+  function getUrl(): Promise<string> {
+    if (!selectedUrl) {
+      selectedUrl = selectUrl();
+      selectedUrl.catch(() => (selectedUrl = undefined));
     }
-    return discoveredUrl;
+    return selectedUrl;
   }
 
-  function resetAdminUrl(): void {
-    discoveredUrl = undefined;
-  }
-
-  function createDirectInvoker(resource: string, url: string, signal: AbortSignal | undefined): RpcInvoker {
+  function createDirectInvoker(resource: string, url: string): RpcInvoker {
     return (rpc, request) =>
-      call(rpc, request, resource, url, signal).catch((error: DanubeError) => {
-        // Rediscover the admin URL on the next call, because the broker may have been replaced or upgraded.
-        if (!signal?.aborted && !isBrokerResponse(error)) {
-          resetAdminUrl();
+      call(rpc, request, resource, url).catch((error: DanubeError) => {
+        // The broker may be down, so the next call selects one again.
+        if (!isStatusFailure(error.cause)) {
+          selectedUrl = undefined;
         }
         throw error;
       });
   }
 
-  /** Like `resolve`, but throws a `DanubeError`. */
-  function resolveForCall(address: string, sourceUrl: string, resource: string): string {
+  /** Resolves the address that the broker at `sourceUrl` has redirected to. */
+  function resolveRedirect(address: string, sourceUrl: string, resource: string): string {
+    // Brokers report the scheme of their client port. Without it, the address gets that of the redirecting broker, so
+    // TLS is never downgraded.
+    const advertised = { connectUrl: address.replace(/^\w+:\/\//, ""), brokerUrl: "", proxy: false };
     try {
-      return resolve(address, sourceUrl);
+      return addresses.targetOf(advertised, "redirect", directTarget(sourceUrl)).url;
     } catch (reason) {
       throw classifyAdminError("Routing", reason, resource).error;
     }
   }
 
-  const followRedirects: AdminCalls["followRedirects"] = async (resource, firstUrl, attempt, signal) => {
-    let url = firstUrl ?? (await getAdminUrl());
+  const followRedirects: AdminCalls["followRedirects"] = async (resource, firstUrl, attempt) => {
+    let url = firstUrl ?? (await getUrl());
     for (let redirects = 0; ; redirects++) {
       try {
-        return await attempt(createDirectInvoker(resource, url, signal), { url, isRedirected: redirects > 0 });
+        return await attempt(createDirectInvoker(resource, url), { url, isRedirected: redirects > 0 });
       } catch (error) {
-        const adminAddr = redirectOf(error);
-        if (adminAddr === undefined || redirects === maxRedirects) {
+        const address = redirectOf(error);
+        if (address === undefined || redirects === maxRedirects) {
           throw error;
         }
-        // Without its scheme, the address gets that of the redirecting broker, so TLS is never downgraded.
-        url = resolveForCall(adminAddressOf({ adminAddr, brokerAddr: url }), url, resource);
+        url = resolveRedirect(address, url, resource);
       }
     }
   };
 
-  const createInvoker: AdminCalls["createInvoker"] = (resource, url, signal) => (rpc, request) =>
-    followRedirects(resource, url, (invoke) => invoke(rpc, request), signal);
+  const createInvoker: AdminCalls["createInvoker"] = (resource) => (rpc, request) =>
+    followRedirects(resource, undefined, (invoke) => invoke(rpc, request));
 
   return {
     followRedirects,
     createInvoker,
-    call: (method, request, resource, url, signal) =>
-      createInvoker(resource, url, signal)(toRpcMethod(method), create(method.input, request)),
-    clientApi: { brokers, attemptTimeoutMs: timeoutMs, closed: closing.signal },
-    async isReachable(broker, signal) {
-      try {
-        await listBrokers(resolve(adminAddressOf(broker), await getAdminUrl()), signal);
-        return true;
-      } catch {
-        return false;
-      }
-    },
-    resolveUrl: async (address) => resolveForCall(address, await getAdminUrl(), "the cluster"),
+    call: (method, request, resource) => createInvoker(resource)(toRpcMethod(method), create(method.input, request)),
     async close() {
       // A token function may have to store a rotated refresh token before the process exits.
       const renewal = credentials.pendingRenewal();
@@ -273,19 +184,9 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   };
 }
 
-/** Returns a view of `calls` whose requests `signal` cancels. */
-export function withSignal(calls: AdminCalls, signal: AbortSignal): AdminCalls {
-  return {
-    ...calls,
-    call: (method, request, resource, url) => calls.call(method, request, resource, url, signal),
-    createInvoker: (resource, url) => calls.createInvoker(resource, url, signal),
-    followRedirects: (resource, url, attempt) => calls.followRedirects(resource, url, attempt, signal),
-  };
-}
-
-/** Whether the error is a response from a broker that implements the RPC. */
-function isBrokerResponse({ cause }: DanubeError): boolean {
-  return cause instanceof CallFailure && cause.kind === "status" && cause.status !== Unimplemented;
+function noAdminApiError(url: string, { cause }: DanubeError): DanubeError {
+  const message = `${url} does not serve the admin API; if the broker has a separate admin port, set "url" to it`;
+  return withDetails(new DanubeError("UNSUPPORTED", message, { cause }), { options: ["url"] });
 }
 
 function toRpcMethod<I extends DescMessage, O extends DescMessage>(

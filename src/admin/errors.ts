@@ -22,7 +22,6 @@ export const metadataStoreFailure: RegExp = /^unknown error occurred/i;
 // biome-ignore format: one table row per line
 const rules: readonly ErrorRule<string>[] = [
   { status: Unimplemented, text: /not available in/i, code: "UNSUPPORTED" },
-  { calls: ["ExplainConsumerStall", "GetTopicTimeRange", "PeekMessages", "SeekSubscription"], status: Unimplemented, code: "UNSUPPORTED", hint: "this operation requires Danube 0.17 or later" },
   { status: FailedPrecondition, text: redirectPattern, code: "UNAVAILABLE", action: "retry-limited" },
 
   // Topics.

@@ -1,3 +1,4 @@
+import { TopicAdmin } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
@@ -8,11 +9,12 @@ import { sleep } from "../lib/timers.ts";
 import { errorText } from "../lib/user-callbacks.ts";
 import { copySubscriptions, listPartitions, type WithOwner } from "../provisioning/copy-subscriptions.ts";
 import type { TopicGrowth, TopicSummary } from "./admin.ts";
-import { isLegacyBroker } from "./broker-version.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode } from "./errors.ts";
 import { listSubscriptionNames, topicPropagationMs } from "./find-topics.ts";
 import { type OwnedPartition, resolveOwners } from "./owners.ts";
+
+const truncation = "brokers truncate listed names at the first slash";
 
 export function describeCopyFailures({ topic, failures }: TopicGrowth): string[] {
   const fix = `before publishing, restart the consumers or run \`${createCommand(topic)}\``;
@@ -29,17 +31,27 @@ export function warnOfCopyFailures(growth: TopicGrowth): void {
   }
 }
 
-/** Rejects if added partitions would store nothing for the subscriptions of the `existing` ones. Writes nothing. */
+/**
+ * Rejects if added partitions would store nothing for a subscription of the `existing` ones. Every subscription that has
+ * had a consumer has a failure policy, so a listed name without one may be truncated at a slash, and cannot be extended.
+ */
 export async function checkExtendable(
   calls: AdminCalls,
   topic: string,
   existing: readonly TopicSummary[],
 ): Promise<void> {
-  const subscriptions = await listSubscriptionNames(calls, existing);
-  if (subscriptions.length > 0 && (await isLegacyBroker(calls, topic))) {
-    const problem = `${topic} was not grown, because this broker cannot extend its subscriptions (${subscriptions.join(", ")}), which would miss the messages of the new partitions`;
-    const fix = `set "grow", and run \`${createCommand(topic)}\` for each before you publish`;
-    throw withDetails(new DanubeError("UNSUPPORTED", `${problem}; ${fix}`), { options: ["grow"] });
+  const checked = new Set<string>();
+  for (const { topic: name } of existing) {
+    const listed = await listSubscriptionNames(calls, [{ topic: name }]);
+    for (const subscription of listed.filter((other) => !checked.has(other))) {
+      checked.add(subscription);
+      const request = { topic: name, subscription };
+      if (!(await calls.call(TopicAdmin.method.getSubscriptionFailurePolicy, request, name)).failurePolicy) {
+        const problem = `${topic} was not grown, because subscription ${subscription}/… would miss the messages of the new partitions: ${truncation}`;
+        const fix = `set "grow", and run \`${createCommand(topic)}\` for it before you publish`;
+        throw withDetails(new DanubeError("UNSUPPORTED", `${problem}; ${fix}`), { options: ["grow"] });
+      }
+    }
   }
 }
 
@@ -67,10 +79,9 @@ export async function copyToAddedPartitions(
     const withOwner = createOwnerCaller(calls, topic);
     const partitions = await listPartitions(withOwner, names, added, optionalTimeoutMs());
     const { failed, unverified } = await copySubscriptions(withOwner, partitions);
-    const reason = "brokers truncate listed names at the first slash";
     return [
       ...[...failed].map(([subscription, error]) => ({ subscription, reason: errorText(error) })),
-      ...[...unverified].map((name) => ({ subscription: `${name}/…`, reason })),
+      ...[...unverified].map((name) => ({ subscription: `${name}/…`, reason: truncation })),
     ];
   } catch (error) {
     return (subscriptions ?? [undefined]).map((subscription) => ({ subscription, reason: errorText(error) }));

@@ -5,7 +5,6 @@ import { checkBoolean, checkFunction, checkInteger, checkNonEmptyString, checkOp
 import { optionError } from "../lib/error-details.ts";
 import { tlsOptionNames } from "../transport/dial/check-tls.ts";
 import type { TlsSource } from "../transport/transport-options.ts";
-import { withDefaultAdminPort } from "./legacy-port.ts";
 
 /** Options for {@link connectAdmin}. Only `url` is required. */
 export interface AdminOptions {
@@ -14,8 +13,7 @@ export interface AdminOptions {
    * HTTPS if `tls` is set, and HTTP otherwise. To list several brokers of a cluster, separate the URLs with commas. The
    * client uses the first broker that responds.
    *
-   * Danube 0.16 and earlier serve the admin API on a separate port. The client detects the default admin port, 50051,
-   * automatically. If the admin API uses a different port, specify that port in this URL.
+   * If the brokers serve the admin API on a separate port, as with `--admin-listen`, specify that port.
    */
   url: string;
   /** TLS settings. See the `tls` option of `connect`. */
@@ -38,8 +36,7 @@ export interface AdminOptions {
 
 /** {@link AdminOptions} with defaults applied. */
 export interface ResolvedAdminOptions {
-  /** The candidate URLs of each configured broker. */
-  urls: readonly (readonly string[])[];
+  urls: readonly string[];
   tls: TlsSource | undefined;
   proxy: string | undefined;
   token: TokenSource | undefined;
@@ -70,7 +67,7 @@ export function resolveAdminOptions(optionsOrUrl: AdminOptions | string): Resolv
   if (urls.length === 0) {
     throw optionError("url", "must contain at least one broker URL");
   }
-  for (const url of urls.flat().filter((candidate) => candidate.startsWith("http:"))) {
+  for (const url of urls.filter((candidate) => candidate.startsWith("http:"))) {
     if (tls !== undefined) {
       throw optionError("tls", 'is set, but "url" uses http://; use https://', "url");
     }
@@ -85,12 +82,9 @@ export function resolveAdminOptions(optionsOrUrl: AdminOptions | string): Resolv
   return { ...settings, urls };
 }
 
-/** Returns the URLs to try for an address. For a host without a port, these use the default admin and client ports. */
-function resolveUrl(address: string, secure: boolean): string[] {
-  const isHostOnly = /^([^:/]+|\[.*\])$/.test(address);
+function resolveUrl(address: string, secure: boolean): string {
   try {
-    const url = normalizeUserUrl(address, secure);
-    return isHostOnly ? [withDefaultAdminPort(url), url] : [url];
+    return normalizeUserUrl(address, secure);
   } catch (error) {
     // Omit the address, which may contain a password.
     throw optionError("url", `is not a valid broker URL: ${(error as Error).message}`);

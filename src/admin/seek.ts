@@ -41,17 +41,16 @@ export function publishTimeOf(time: number): Date {
   return new Date(time > 1e17 ? time / 1e6 : time);
 }
 
-type MoveCursor = (position: { toOffset: bigint } | { toTimestampNs: bigint }) => Promise<number>;
-
 /** Moves a subscription's cursor on the owner of one partition. Returns the next offset. */
 export async function seek(invoke: RpcInvoker, topic: string, subscription: string, target: Position): Promise<number> {
   const range = await fetchStoredRange(invoke, topic);
   const { first, end, firstAt = 0 } = range;
-  const move: MoveCursor = async (position) =>
+  const move = async (position: { toOffset: bigint } | { toTimestampNs: bigint }) =>
     Number((await invoke(seekSubscription, { topic, subscription, ...position })).resolvedOffset);
 
   if (typeof target === "object" && end > 0 && target > publishTimeOf(firstAt)) {
-    const offset = await seekByTime(move, target, range);
+    // Brokers compare this field with publish times, which are milliseconds.
+    const offset = await move({ toTimestampNs: BigInt(target.getTime()) });
     if (offset < end || (range.lastAt !== undefined && publishTimeOf(range.lastAt) < target)) {
       return offset;
     }
@@ -73,16 +72,6 @@ export async function seek(invoke: RpcInvoker, topic: string, subscription: stri
   return move({
     toOffset: BigInt(target === "next" ? end : typeof target === "number" ? Math.max(target, first) : first),
   });
-}
-
-/**
- * Seeks to a timestamp. Tries milliseconds first, because Danube 0.17 expects milliseconds in `toTimestampNs`. If the
- * cursor moves to the beginning of the topic, the broker may expect nanoseconds, so the seek is repeated in that unit.
- */
-async function seekByTime(move: MoveCursor, time: Date, { first }: StoredRange): Promise<number> {
-  const ms = BigInt(time.getTime());
-  const offset = await move({ toTimestampNs: ms });
-  return offset > first ? offset : move({ toTimestampNs: ms * 1_000_000n });
 }
 
 /** Finds the first message that was published at `time` or later, with a binary search. */

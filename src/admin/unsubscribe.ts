@@ -10,9 +10,6 @@ import { hasConsumers, toDiagnosis } from "../cluster/operations/topic-admin.ts"
 import { forgetSubscription } from "../cluster/topics/subscription-epochs.ts";
 import { DanubeError } from "../errors.ts";
 import { detailsOf, withDetails } from "../lib/error-details.ts";
-import { adminAddressOf } from "./admin-address.ts";
-import { isLegacyBroker } from "./broker-version.ts";
-import { listRegisteredBrokers } from "./brokers.ts";
 import type { AdminCalls } from "./calls.ts";
 import { hasErrorCode, matchesBrokerMessage } from "./errors.ts";
 import { waitUntilListed } from "./find-topics.ts";
@@ -27,23 +24,15 @@ import { type OwnerAccess, ownerOf } from "./owners.ts";
 export async function unsubscribeFrom(calls: AdminCalls, topic: string, subscription: string): Promise<boolean> {
   let existed = true;
   try {
-    await sendUnsubscribe(calls, topic, subscription);
+    await calls.call(TopicAdmin.method.unsubscribe, { topic, subscription }, `${subscription} on ${topic}`);
   } catch (error) {
     if (!hasErrorCode(error, "EXCLUSIVE_CONSUMER")) {
       throw error;
     }
-    if (await isLegacyBroker(calls, topic)) {
-      await unsubscribeOnAnyBroker(calls, topic, subscription, error);
-    } else {
-      existed = await unsubscribeOnOwner(ownerOf(calls, topic), subscription);
-    }
+    existed = await unsubscribeOnOwner(ownerOf(calls, topic), subscription);
   }
   forgetSubscription(topic, subscription);
   return existed;
-}
-
-function sendUnsubscribe({ call }: AdminCalls, topic: string, subscription: string, url?: string): Promise<unknown> {
-  return call(TopicAdmin.method.unsubscribe, { topic, subscription }, `${subscription} on ${topic}`, url);
 }
 
 async function unsubscribeOnOwner(owner: OwnerAccess, subscription: string): Promise<boolean> {
@@ -98,27 +87,6 @@ async function loadSubscription(
   await invoke(closeConsumer, { consumerId }).catch(() => {});
 }
 
-/** Brokers before Danube 0.17 do not name the owner, so the call is repeated on all of them. */
-async function unsubscribeOnAnyBroker(
-  calls: AdminCalls,
-  topic: string,
-  subscription: string,
-  error: DanubeError,
-): Promise<void> {
-  const brokers = await listRegisteredBrokers(calls).catch((reason) => {
-    throw hasErrorCode(reason, "PERMISSION_DENIED") ? withOwnerHint(error) : reason;
-  });
-  const candidates = brokers.length > 1 ? brokers : [];
-  // Only the owner can succeed, so there is no need to wait for a broker that is down.
-  await Promise.any(
-    candidates.map(async (broker) =>
-      sendUnsubscribe(calls, topic, subscription, await calls.resolveUrl(adminAddressOf(broker))),
-    ),
-  ).catch(({ errors }: AggregateError) => {
-    throw errors.find((reason) => !hasErrorCode(reason, "EXCLUSIVE_CONSUMER")) ?? error;
-  });
-}
-
 /** Adds the partitions that have already lost the subscription to the error of a later one. */
 export function withDeletedPartitions(error: unknown, deleted: readonly string[]): unknown {
   if (error instanceof DanubeError && deleted.length > 0) {
@@ -127,9 +95,4 @@ export function withDeletedPartitions(error: unknown, deleted: readonly string[]
     return withDetails(new DanubeError(code, `${message}; ${effect}`, { cause, retryable }), detailsOf(error));
   }
   return error;
-}
-
-function withOwnerHint({ code, message, cause, retryable }: DanubeError): DanubeError {
-  const hint = "another broker may own the topic, but finding it requires the ManageBroker permission";
-  return new DanubeError(code, `${message}; ${hint}`, { cause, retryable });
 }

@@ -3,12 +3,12 @@ import { shellCommand } from "../lib/shell-command.ts";
 import { formatJsonReport, formatTextReport, type Report } from "./bench/report.ts";
 import { measureLatency, measureThroughput, minPayloadBytes, type Workload, watchArrivals } from "./bench/workloads.ts";
 import { type Command, defineCommand } from "./command.ts";
-import { checkSameCluster, withCompanionAdmin } from "./companion-admin.ts";
 import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
 import { describeError } from "./describe-error.ts";
 import { createEventReporter } from "./event-reporter.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
 import { cliName } from "./invocation.ts";
+import { withLazyAdmin } from "./lazy-admin.ts";
 import type { Values } from "./options.ts";
 import { print, printError } from "./output.ts";
 import { parseDuration, parseInteger, withUsageErrors } from "./usage.ts";
@@ -59,7 +59,6 @@ async function run(values: BenchValues): Promise<number> {
   const topic = `/${values.namespace ?? "default"}/danube-bench-${crypto.randomUUID().slice(0, 8)}`;
   const log = (line: string) => values.quiet || printError(line);
 
-  await checkSameCluster(values, topic);
   using interrupt = watchInterrupt();
   const reportEvent = createEventReporter();
   const danube = await connectClient(values, {
@@ -115,11 +114,11 @@ function halfRate({ messages, ms }: { messages: number; ms: number }): number {
 
 async function deleteTopic(topic: string, values: BenchValues): Promise<void> {
   try {
-    if (!(await withCompanionAdmin(values, ({ topics }) => topics.delete(topic)))) {
+    if (!(await withLazyAdmin(values, ({ topics }) => topics.delete(topic)))) {
       throw new Error("topic not found by the admin API");
     }
   } catch (error) {
-    const hint = `Run \`${shellCommand(`${cliName} topics delete`, [topic], "--admin URL")}\` to delete it`;
+    const hint = `Run \`${shellCommand(`${cliName} topics delete`, [topic])}\` to delete it`;
     printError(`danube: could not delete temporary topic ${topic}: ${describeError(error)}\n${hint}`);
   }
 }

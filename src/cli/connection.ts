@@ -9,6 +9,8 @@ import { createEventReporter } from "./event-reporter.ts";
 import type { Values } from "./options.ts";
 import { UsageError, unreadableFileError, withUsageErrors } from "./usage.ts";
 
+export const defaultBroker = "http://127.0.0.1:6650";
+
 const seedOptions = {
   broker: {
     type: "string",
@@ -65,12 +67,12 @@ export const connectionOptions: typeof seedOptions & typeof accessOptions & type
 
 export type ConnectionValues = Values<typeof connectionOptions>;
 
-/** The `--admin` option, for brokers whose admin port cannot be discovered. */
+/** The `--admin` option, for brokers that serve the admin API on a separate port. */
 export const adminUrlOption = {
   admin: {
     type: "string",
     value: "URL",
-    help: "admin API URL; required for Danube 0.16 and earlier if the admin port is not 50051 (default: $DANUBE_ADMIN_URL, or derived from --broker)",
+    help: "admin API URL, for brokers with a separate admin port (default: --broker, or else $DANUBE_ADMIN_URL or $DANUBE_URL)",
   },
 } as const;
 
@@ -97,7 +99,7 @@ export function configuredBrokers({ broker }: Values<typeof seedOptions>): reado
 }
 
 export function resolveConnectOptions(values: ConnectionValues): ConnectOptions {
-  const brokers = configuredBrokers(values) ?? ["http://127.0.0.1:6650"];
+  const brokers = configuredBrokers(values) ?? [defaultBroker];
   const access = resolveAccess(values, brokers);
   resolveBrokerUrls(values, brokers, access);
   return { brokers, ...access, gateway: values.gateway };

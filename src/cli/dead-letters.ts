@@ -4,10 +4,10 @@ import { type ReplayDeadLettersOptions, type ReplayDeadLettersResult, replayDead
 import { isDanubeError } from "../errors.ts";
 import { detailsOf } from "../lib/error-details.ts";
 import { type Command, type CommandGroup, defineCommand, defineGroup, type WithSummary } from "./command.ts";
-import { checkSameCluster, withCompanionAdmin } from "./companion-admin.ts";
 import { adminUrlOption, connectClient, connectionOptions } from "./connection.ts";
 import { toCliMessage } from "./error-messages.ts";
 import { interruptedExitCode, watchInterrupt } from "./interrupt.ts";
+import { withLazyAdmin } from "./lazy-admin.ts";
 import { print, printError } from "./output.ts";
 import { toSingleLine } from "./table.ts";
 import { withUsageErrors } from "./usage.ts";
@@ -40,10 +40,6 @@ A dead letter stays if its subscription is not found, if its message fails again
     },
     async run(values, [topic = ""]) {
       await withUsageErrors(() => parseTopic(topic));
-      // A replay can do without the admin API, so it ignores a DANUBE_ADMIN_URL of another cluster.
-      if (values.admin !== undefined) {
-        await checkSameCluster(values, topic);
-      }
       await using danube = await connectClient(values);
       using interrupt = watchInterrupt();
       const { signal } = interrupt;
@@ -55,8 +51,7 @@ A dead letter stays if its subscription is not found, if its message fails again
 
       // The admin API also knows a subscription that has had no consumer since its topic moved.
       const isListed = async () => {
-        await checkSameCluster(values, topic);
-        const { subscriptions } = await withCompanionAdmin(values, ({ topics }) => topics.describe(topic));
+        const { subscriptions } = await withLazyAdmin(values, ({ topics }) => topics.describe(topic));
         return subscriptions.includes(deadLetterSubscription);
       };
 

@@ -139,7 +139,6 @@ const otherRows: Row[] = [
   ["AdminTopics.peek", ({ admin }) => admin.topics.peek(topic, bad())],
   ["FailurePolicy", ({ admin }) => admin.subscriptions.setFailurePolicy(topic, "s", bad())],
   ["ReplayOptions", ({ admin }) => admin.subscriptions.replayDeadLetters(topic, "s", bad())],
-  ["BacklogOptions", ({ admin }) => admin.subscriptions.backlog(topic, bad())],
   ["UnloadBrokerOptions", ({ admin }) => admin.brokers.unload("1", bad())],
   ["CreateTokenOptions", ({ admin }) => admin.tokens.create(bad({ subject: "s", secretKey: "k" }))],
   ["Role", ({ admin }) => admin.roles.put(bad({ name: "r", permissions: ["Lookup"] }))],

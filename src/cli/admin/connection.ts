@@ -1,11 +1,13 @@
 import process from "node:process";
 import type { Admin } from "../../admin/admin.ts";
-import { connectAdmin, servesAdminApi } from "../../admin/connect-admin.ts";
+import { connectAdmin } from "../../admin/connect-admin.ts";
+import { hasErrorCode, matchesBrokerMessage } from "../../admin/errors.ts";
 import {
   accessOptions,
   adminUrlOption,
   arePlaintext,
   configuredBrokers,
+  defaultBroker,
   resolveAccess,
   resolveBrokerUrls,
 } from "../connection.ts";
@@ -47,27 +49,46 @@ export async function withAdmin<T>(
   }
 }
 
-/** Whether the addresses in `--broker` serve the admin API. */
-export function brokersServeAdminApi(values: Values<typeof adminOptions>): Promise<boolean> {
-  const { broker: brokers = [] } = values;
-  const timeoutMs = parseInteger("timeout-ms", values["timeout-ms"], 1);
-  const access = resolveAccess(values, brokers);
-  return withUsageErrors(() => servesAdminApi(resolveBrokerUrls(values, brokers, access), { ...access, timeoutMs }));
+/**
+ * Like {@link withAdmin}, for a command that also connects as a client. Both must reach the same cluster, so it uses
+ * `DANUBE_ADMIN_URL` only if the client's brokers do not serve the admin API.
+ */
+export async function withClientsAdmin<T>(
+  values: Values<typeof adminOptions>,
+  callback: (admin: Admin) => Promise<T>,
+): Promise<T> {
+  const ofBrokers = { ...values, broker: [...(configuredBrokers(values) ?? [defaultBroker])] };
+  const needsVariable =
+    values.admin === undefined && configuredAdmin(values) !== undefined && !(await withAdmin(ofBrokers, isServed));
+  return withAdmin(needsVariable ? values : ofBrokers, callback);
 }
 
-/** Creates an admin client. Flags take precedence over environment variables, which may point to another cluster. */
+function isServed({ brokers }: Admin): Promise<boolean> {
+  // A proxy denies the admin API as a whole, whereas a token that cannot list the brokers may still allow other calls.
+  const isBlocked = (error: unknown) =>
+    hasErrorCode(error, "PERMISSION_DENIED") && !matchesBrokerMessage(error, /no binding grants/i);
+  return brokers.list().then(
+    () => true,
+    (error) => !hasErrorCode(error, "UNSUPPORTED") && !isBlocked(error),
+  );
+}
+
+/** The admin URL, if any. `--broker` takes precedence over the variable, which may point to another cluster. */
+export function configuredAdmin({ admin, broker }: Values<typeof adminOptions>): string | undefined {
+  return admin ?? (broker === undefined ? process.env["DANUBE_ADMIN_URL"] || undefined : undefined);
+}
+
 function createAdminClient(values: Values<typeof adminOptions>, timeoutMs: number | undefined): Admin {
-  const envUrl = values.broker === undefined ? process.env["DANUBE_ADMIN_URL"] || undefined : undefined;
-  const url = values.admin ?? envUrl;
-  const brokers = url === undefined ? configuredBrokers(values) : undefined;
-  const access = resolveAccess(values, brokers ?? [url ?? "http://127.0.0.1"]);
+  const url = configuredAdmin(values);
+  const brokers = configuredBrokers(values) ?? [defaultBroker];
+  const access = resolveAccess(values, url === undefined ? brokers : [url]);
   try {
-    const urls = brokers ? resolveBrokerUrls(values, brokers, access).join() : (url ?? "127.0.0.1");
+    const urls = url ?? resolveBrokerUrls(values, brokers, access).join();
     // A broker with TLS may keep its admin port in plaintext. The TLS flags then describe only the client port.
     const tls = url !== undefined && arePlaintext([url]) ? undefined : access.tls;
     return connectAdmin({ url: urls, timeoutMs, ...access, tls });
   } catch (error) {
-    const urlSource = brokers ? "--broker" : values.admin === undefined ? "DANUBE_ADMIN_URL" : "--admin";
+    const urlSource = url === undefined ? "--broker" : values.admin === undefined ? "DANUBE_ADMIN_URL" : "--admin";
     throw error instanceof TypeError ? new UsageError(toCliMessage(error, { url: urlSource })) : error;
   }
 }

@@ -1,14 +1,11 @@
 import type { Admin } from "../../admin/admin.ts";
 import { confirmSlashName, slashAdvice } from "../../admin/slash-names.ts";
-import { directTarget } from "../../cluster/connections/connection-pool.ts";
 import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { probeOwner } from "../../consumer/provisioning/subscription-presence.ts";
 import { DanubeError } from "../../errors.ts";
 import { timeLimit } from "../../lib/timeout.ts";
-import { neverReloadsTopics } from "../../protocol/standalone-probe.ts";
 import { isLoaded, type SubscriptionState } from "../../protocol/subscription-probe.ts";
 import { isSingleConsumer, type SubscriptionType } from "../../wire/subscription-type.ts";
-import { type CompanionValues, configuredAdmin, mixesFlagAndEnvironment } from "../companion-admin.ts";
 import type { ConnectionValues } from "../connection.ts";
 import { printError } from "../output.ts";
 import { withCluster } from "./with-cluster.ts";
@@ -29,7 +26,7 @@ interface DoubtfulPartition {
 /** Finds the partitions that lack a subscription. Prints a warning for those where it cannot safely be created. */
 export async function findPartitionsToCreate(
   admin: Admin,
-  values: CompanionValues,
+  values: ConnectionValues,
   { topic, subscription, type }: { topic: string; subscription: string; type: SubscriptionType },
 ): Promise<PartitionsToCreate> {
   const { dispatch, partitions } = await admin.topics.describe(topic);
@@ -69,8 +66,6 @@ export async function findPartitionsToCreate(
       (state === "absent" ? missing : unconfirmed).push(name);
     }
   }
-  const trusted = listed.filter((name) => !doubtful.some((partition) => partition.name === name));
-  missing.push(...(await findListedElsewhere(values, trusted, subscription)));
   const indexOf = (name: string) => (name === topic ? undefined : names.indexOf(name));
   return { missing: missing.map(indexOf), unconfirmed: unconfirmed.map(indexOf) };
 }
@@ -96,36 +91,6 @@ async function findDoubtful(
     const isInUse = !hasSlash && (consumers > 0 || (last !== undefined && backlog <= last.offset));
     return listed.includes(name) && !isInUse ? [{ name, mayHaveMessages: last !== undefined }] : [];
   });
-}
-
-/**
- * Finds the partitions that lack the subscription, although the admin API lists it. That API may belong to another
- * cluster with the same topics and advertised addresses, as two containers of one image have.
- */
-async function findListedElsewhere(
-  values: CompanionValues,
-  listed: readonly string[],
-  subscription: string,
-): Promise<string[]> {
-  const [first] = listed;
-  if (first === undefined || configuredAdmin(values) === undefined) {
-    return [];
-  }
-  const isStandalone = await withCluster(values, ({ seeds, brokers, attemptTimeoutMs: timeoutMs }) =>
-    seeds.query((url) => neverReloadsTopics(brokers, directTarget(url), first, { timeoutMs })),
-  ).catch(() => false);
-  const states = isStandalone || mixesFlagAndEnvironment(values) ? await probe(values, listed, subscription) : [];
-  const absent = listed.filter((_, i) => states[i] === "absent");
-  if (isStandalone) {
-    return absent;
-  }
-  // A cluster also lacks a subscription that has had no consumer since its topic moved.
-  if (absent.length > 0) {
-    printError(
-      `danube: only DANUBE_ADMIN_URL confirms that ${subscription} exists; if --broker belongs to another cluster, pass --admin`,
-    );
-  }
-  return [];
 }
 
 /** Queries the owners on their client ports. The state is `"unknown"` if a query fails. */

@@ -3,7 +3,6 @@ import type { Position } from "../../admin/seek.ts";
 import { partitionName } from "../../cluster/names/topic-name.ts";
 import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
 import type { Message } from "../../consumer/message.ts";
-import { DanubeError, isDanubeError } from "../../errors.ts";
 import type { Values } from "../options.ts";
 import { printError } from "../output.ts";
 import { parsePosition } from "../position.ts";
@@ -14,7 +13,7 @@ export const rangeOptions = {
     type: "string",
     value: "WHERE",
     help: "start position of a new subscription: beginning, a timestamp (2026-12-01T10:00Z), an age (10m), or an offset",
-    heading: "Stored messages (Danube 0.17 or later)",
+    heading: "Stored messages",
   },
   last: { type: "string", value: "N", help: "start with the last N messages of each partition" },
   "until-end": { type: "boolean", help: "exit after reaching the current end of the topic" },
@@ -55,8 +54,8 @@ export interface RangeEnd {
 }
 
 /**
- * Idle time after which `--until-end` exits without confirmation from the broker. Danube 0.17 never reports a backlog
- * of 0 for an idle subscription, and reports no backlog at all if the subscription name contains a slash.
+ * Idle time after which `--until-end` exits without confirmation from the broker. Brokers report no backlog if the
+ * subscription name contains a slash, and another consumer may hold the last messages.
  */
 const staleAfterMs = 10_000;
 
@@ -87,12 +86,6 @@ export async function prepareRange(
           await subscriptions.seek(range.topic, subscription, Math.max(0, (range.last?.offset ?? 0) + 1 - last));
         }
       }
-    }).catch((cause) => {
-      const message =
-        "--last and --until-end require Danube 0.17 or later; use --idle 5s to exit when no more messages arrive";
-      throw isDanubeError(cause) && cause.code === "UNSUPPORTED"
-        ? new DanubeError(cause.code, message, { cause })
-        : cause;
     });
   }
   const end: RangeEnd = {

@@ -2,10 +2,10 @@ import type { Subscription } from "../../consumer/subscription.ts";
 import { isDanubeError } from "../../errors.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
 import { sleep } from "../../lib/timers.ts";
-import { withCompanionAdmin } from "../companion-admin.ts";
 import type { ConnectionValues } from "../connection.ts";
 import { describeError } from "../describe-error.ts";
 import { cliName } from "../invocation.ts";
+import { withLazyAdmin } from "../lazy-admin.ts";
 import { printError } from "../output.ts";
 
 // Without --subscription, the CLI uses a temporary subscription, which receives all messages without affecting other
@@ -15,7 +15,9 @@ export function generateSubscriptionName(): string {
   return `danube-consume-${crypto.randomUUID().slice(0, 8)}`;
 }
 
-/** Maximum number of delete attempts. Retries are needed because brokers detect a disconnect only after a delay. */
+/** Short, because the user is waiting for the command to exit. */
+const timeoutMs = 2_000;
+/** Behind a proxy that refuses CloseConsumer, brokers detect the disconnect only after a delay. */
 const maxAttempts = 20;
 
 /** Deletes the subscription via the admin API. Prints a warning if that fails. */
@@ -24,7 +26,7 @@ export async function deleteTemporarySubscription(
   values: ConnectionValues & { admin?: string | undefined },
 ): Promise<void> {
   try {
-    await withCompanionAdmin(values, async ({ subscriptions }) => {
+    await withLazyAdmin({ ...values, "timeout-ms": String(timeoutMs) }, async ({ subscriptions }) => {
       for (let attempt = 1; ; attempt++) {
         try {
           if (!(await subscriptions.unsubscribe(topic, subscription))) {
@@ -40,7 +42,7 @@ export async function deleteTemporarySubscription(
       }
     });
   } catch (error) {
-    const command = shellCommand(`${cliName} subscriptions unsubscribe`, [topic, subscription], "--admin URL");
+    const command = shellCommand(`${cliName} subscriptions unsubscribe`, [topic, subscription]);
     const hint = `run \`${command}\` to delete it`;
     printError(`danube: cannot delete the temporary subscription: ${describeError(error)}\n${hint}`);
   }

@@ -23,7 +23,7 @@ const classify = /* @__PURE__ */ createClassifier<string>([
   { status: Internal, code: "UNAVAILABLE", action: "locate" },
 ]);
 
-/** Describes a feature that requires Danube 0.17 or later, for error messages. */
+/** Describes a feature that uses the admin API, for error messages. */
 export interface FeatureRequirement {
   readonly name: string;
   /** The permission that the feature requires. Default `"ManageTopic"`. */
@@ -33,7 +33,7 @@ export interface FeatureRequirement {
   readonly details?: ErrorDetails;
 }
 
-/** Creates an error classifier whose messages state the broker version or permission that a feature requires. */
+/** Creates an error classifier whose messages state the access that a feature requires. */
 export function createFeatureClassifier({
   name,
   permission = "ManageTopic",
@@ -48,12 +48,12 @@ export function createFeatureClassifier({
     }
     const access =
       detailsOf(reason).httpStatus === 403 ? `a proxy that allows ${call}` : `the permission ${permission} on ${topic}`;
-    const message = `${name} requires ${code === "UNSUPPORTED" ? "Danube 0.17 or later" : access}; ${alternative}`;
+    const message = `${name} requires ${code === "UNSUPPORTED" ? "the admin API on the client port" : access}; ${alternative}`;
     return { ...classification, error: withDetails(new DanubeError(code, message, { cause }), details) };
   };
 }
 
-/** Whether `queryOwner` failed because the broker is too old or the client lacks the permission. */
+/** Whether `queryOwner` failed because the client port does not serve the admin API, or a permission is missing. */
 export function isUnavailableFeature(error: unknown): boolean {
   const codes = ["UNSUPPORTED", "PERMISSION_DENIED", "UNAUTHENTICATED"];
   return isDanubeError(error) && codes.includes(error.code) && !error.retryable;

@@ -7,7 +7,7 @@ import {
 import type { RpcInvoker } from "../../wire/rpc.ts";
 import { fetchStoredRange } from "./stored-log.ts";
 
-// Interprets responses of the admin API, which Danube 0.17 and later serve on the client port.
+// Interprets responses of the admin API.
 
 /** Returns the name under which brokers list a subscription: without leading slashes, and truncated at the next. */
 export function listedNameOf(subscription: string): string {
@@ -66,14 +66,9 @@ export interface BrokerDiagnosis {
   status: string;
   /** Number of consumers that have an open message stream to the broker. */
   consumers: number;
-  /**
-   * Number of messages after the subscription's saved position. The broker saves the position every 10 seconds.
-   *
-   * Danube 0.17 counts all of the topic's messages until it first saves the position. It also does not update the count
-   * while the topic is idle.
-   */
+  /** Number of messages from the subscription's oldest unacknowledged one to the newest. */
   backlog: number;
-  /** Estimated number of backlog messages that the broker has delivered but that are not yet acknowledged. */
+  /** Number of backlog messages that the broker has delivered but that are not yet acknowledged. */
   open: number;
   /** Human-readable diagnosis from the broker. */
   diagnosis: string;
