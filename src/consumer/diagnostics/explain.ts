@@ -3,6 +3,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { Condition } from "../../cluster/health/stall-monitor.ts";
 import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { type BrokerDiagnosis, toDiagnosis } from "../../cluster/operations/topic-admin.ts";
+import { unlessAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { SubscribeOptions } from "../options.ts";
@@ -11,7 +12,7 @@ import type { Explanation, SubscriptionStatus } from "../subscription.ts";
 const queryTimeoutMs = 3_000;
 const feature: FeatureRequirement = {
   name: "subscription diagnosis",
-  alternative: "use `danube-js subscriptions backlog` to read the broker metrics instead",
+  alternative: 'alternatively, pass "admin" to subscribe()',
 };
 
 /** See `Subscription.explain`. */
@@ -19,7 +20,7 @@ export async function explain(
   cluster: Cluster,
   status: SubscriptionStatus,
   conditions: readonly Condition[],
-  { from }: Pick<SubscribeOptions, "from">,
+  { from, admin }: Pick<SubscribeOptions, "from" | "admin">,
 ): Promise<Explanation> {
   const { subscription, received } = status;
   const reasons = new Set(conditions.map(({ message }) => message));
@@ -31,13 +32,19 @@ export async function explain(
     reasons.add(`the client is waiting for messages${positionHint}`);
   }
   const limit = timeLimit(queryTimeoutMs);
-  const diagnose = (topic: string) =>
-    queryOwner(cluster, feature, topic, limit.signal, (query) =>
-      query(explainConsumerStall, { topic, subscription }),
-    ).then(
-      (response) => toDiagnosis(response, subscription),
-      (error) => void reasons.add(`no diagnosis available from the broker: ${errorText(error)}`),
-    );
+  async function diagnose(topic: string): Promise<BrokerDiagnosis | undefined> {
+    try {
+      if (admin) {
+        return (await unlessAborted(admin.subscriptions.explain(topic, subscription), limit.signal))[0];
+      }
+      return await queryOwner(cluster, feature, topic, limit.signal, async (query) =>
+        toDiagnosis(await query(explainConsumerStall, { topic, subscription }), subscription),
+      );
+    } catch (error) {
+      reasons.add(`no diagnosis available from the broker: ${errorText(error)}`);
+      return undefined;
+    }
+  }
   const partitions = await Promise.all(
     status.partitions.map(async (partition) => ({ ...partition, broker: await diagnose(partition.topic) })),
   );
@@ -53,8 +60,8 @@ export function formatAdvice(topic: string, { status, backlog, consumers, open, 
       "has no such subscription, so no messages are retained for it; check the name or start a consumer",
     unknown: `could not be diagnosed. ${diagnosis}`,
     caught_up: "has no backlog; if messages are missing, check that producers publish to this topic",
-    no_active_consumers: `has a backlog of up to ${backlog} and no active consumer; start a consumer`,
-    backlogged_or_stalled: `has a backlog of up to ${backlog} (on Danube 0.17, this count includes recently acknowledged messages), about ${open} unacknowledged message(s), and ${consumers} consumer(s). If this persists, either a consumer is not acknowledging (call its explain() for details) or a message that failed too often is blocking the subscription (unblock it with admin.subscriptions.seek())`,
+    no_active_consumers: `has a backlog of ${backlog} and no active consumer; start a consumer`,
+    backlogged_or_stalled: `has a backlog of ${backlog}, ${open} unacknowledged message(s), and ${consumers} consumer(s). If this persists, either a consumer is not acknowledging (call its explain() for details), a message that failed too often is blocking the subscription (raise "maxRedeliveryCount" in its failure policy), or the broker has stalled (see "Find a stall" in docs/recovery.md)`,
   };
   return `${topic} ${advice[status] ?? `has status ${status}: ${diagnosis}`}`;
 }

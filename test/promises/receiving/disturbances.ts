@@ -13,8 +13,6 @@ interface Disturbance {
 }
 
 const controlsReader = ({ path }: Setting) => !path.isManaged;
-// A stopped key-shared subscription rejects further readers.
-const canResume = (setting: Setting) => controlsReader(setting) && setting.type !== "key-shared";
 const hasStandby = ({ type }: Setting) => type === "exclusive" || type === "failover";
 
 /** Runs `action` while the replica has a backlog, and lets the replica continue `ms` after the action has started. */
@@ -57,7 +55,7 @@ export const disturbances: Readonly<Record<string, Disturbance>> = {
 
   "pause while idle": {
     isHealthy: true,
-    appliesTo: canResume,
+    appliesTo: controlsReader,
     async run(trial, first) {
       first.consumer.subscription.stop();
       await first.reading;
@@ -69,7 +67,7 @@ export const disturbances: Readonly<Record<string, Disturbance>> = {
   },
 
   "pause with a backlog": {
-    appliesTo: canResume,
+    appliesTo: controlsReader,
     async run(trial, first) {
       await withBacklog(trial, first, 1_000, first.consumer.subscription.stop);
       await first.reading;

@@ -50,16 +50,8 @@ export const promises: Readonly<Record<string, ReceivingPromise>> = {
   "a healthy application gets no warning or error": {
     appliesTo: isHealthy,
     check(trial) {
-      expect(trial.warnings().filter(({ code }) => code !== "KEY_SHARED_UNRELIABLE")).toEqual([]);
+      expect(trial.warnings()).toEqual([]);
       expect(trial.replicas.flatMap(({ errors }) => errors)).toEqual([]);
-    },
-  },
-
-  "a key-shared consumer is warned once it knows the dispatch": {
-    check({ replicas, setting: { type, partitions } }) {
-      for (const { app } of replicas.filter(({ handled }) => handled.length > Math.max(1, partitions))) {
-        expect(app.warnings("KEY_SHARED_UNRELIABLE")).toHaveLength(type === "key-shared" ? 1 : 0);
-      }
     },
   },
 

@@ -8,7 +8,7 @@ const distinctCells = cells.filter(({ type }) => type !== "failover");
 const sample = cellsCovering(
   distinctCells,
   ["disturbance", "dispatch", "path"],
-  ["disturbance", "dispatch", "type", "generation"],
+  ["disturbance", "dispatch", "type"],
   ["disturbance", "dispatch", "token"],
   ["disturbance", "dispatch", "earlier", "backlog"],
   ["dispatch", "type", "path"],

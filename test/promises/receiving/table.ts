@@ -2,7 +2,6 @@ import { expect } from "vitest";
 import { scenario } from "../../simulation/harness/scenario.ts";
 import { crossProduct, type Dimensions, labelOf, rowsOf } from "../../support/tables.ts";
 import { type Cell, disturbances } from "./disturbances.ts";
-import { exemptions } from "./exemptions.ts";
 import { paths } from "./paths.ts";
 import { laterCount, promises } from "./promises.ts";
 import { deniedCalls, Trial } from "./trial.ts";
@@ -12,7 +11,6 @@ const dimensions: Dimensions<Cell> = {
   path: rowsOf(paths),
   dispatch: ["reliable", "non-reliable"],
   type: ["shared", "exclusive", "failover", "key-shared"],
-  generation: ["0.15", "0.23"],
   token: Object.keys(deniedCalls) as Cell["token"][],
   partitions: [0, 2],
   earlier: [0, 1, 5],
@@ -34,7 +32,6 @@ export function testCells(cells: readonly Cell[]): void {
       const first = await trial.startReplica(disturbance);
       await trial.publish(earlier);
       await disturbance.run(trial, first);
-      // Slowly, because brokers redeliver the messages that a shared consumer has released only at a later publish.
       await trial.publish(laterCount, 600);
       await trial.settle();
       await Promise.all(trial.replicas.map(({ consumer }) => consumer.close()));
@@ -46,8 +43,7 @@ export function testCells(cells: readonly Cell[]): void {
 }
 
 function brokenPromises(cell: Cell, trial: Trial): string[] {
-  const exempt = exemptions.flatMap((exemption) => (exemption.appliesTo(cell, trial) ? exemption.promises : []));
-  const due = rowsOf(promises).filter(({ name, appliesTo }) => (appliesTo?.(cell) ?? true) && !exempt.includes(name));
+  const due = rowsOf(promises).filter(({ appliesTo }) => appliesTo?.(cell) ?? true);
   return due.flatMap(({ name, check }) => {
     try {
       check(trial);

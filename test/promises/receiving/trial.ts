@@ -1,6 +1,6 @@
 import type { Dispatch, Message, SubscriptionType } from "../../../src/entries/main.ts";
 import type { Rpc } from "../../../src/entries/testing.ts";
-import { allBugsOf, denied } from "../../simulation/fixture.ts";
+import { denied } from "../../simulation/fixture.ts";
 import type { Application, Warning } from "../../simulation/harness/process.ts";
 import type { SimulatedCluster, Simulation } from "../../simulation/harness/simulation.ts";
 import type { Consumer, Path } from "./paths.ts";
@@ -16,7 +16,6 @@ export interface Setting {
   readonly path: Path & { readonly name: string };
   readonly dispatch: Dispatch;
   readonly type: SubscriptionType;
-  readonly generation: "0.15" | "0.23";
   readonly token: keyof typeof deniedCalls;
   readonly partitions: number;
   /** Number of messages that are handled before the disturbance. */
@@ -80,10 +79,8 @@ export class Trial {
   }
 
   static async create(sim: Simulation, setting: Setting): Promise<Trial> {
-    const { generation, dispatch, partitions, token } = setting;
-    // That bug needs automatic repair, which has tests of its own.
-    const faults = allBugsOf(generation).filter((bug) => bug !== "resumed-subscription-stops");
-    const cluster = await sim.startCluster({ generation, faults, brokers: 2 });
+    const { dispatch, partitions, token } = setting;
+    const cluster = await sim.startCluster({ faults: "0.23", brokers: 2 });
     await cluster.createTopic(topic, { dispatch, partitions: partitions || undefined });
     for (const rpc of deniedCalls[token]) {
       cluster.fault({ rpc, ...denied });

@@ -7,7 +7,7 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/orders";
 
 async function open(sim: Simulation, options: Partial<SubscribeOptions> = {}) {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+  const { cluster, app, danube } = await setUp(sim, { faults: "0.23" });
   await cluster.createTopic(topic);
   const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive", ...options });
   return { sim, cluster, app, danube, subscription };
@@ -39,7 +39,6 @@ scenario("close() waits for the message that a background loop is processing", a
   await cluster.acknowledged(topic, "s", 1_000);
 });
 
-// A consumer with an ID but no stream blocks the topic permanently after 37 messages.
 scenario("closing the client during subscribe() does not block the topic", async (sim) => {
   const { cluster, danube } = await open(sim);
   const before = cluster.calls("Subscribe");
@@ -181,6 +180,20 @@ scenario.each(slowWork)("close() with a timeout of 0 does not warn about %s", as
   expect(app.warnings()).toEqual([]);
 });
 
+scenario.each([
+  { delayMs: 60_000, timeoutMs: 5_000, warnings: 1 },
+  { delayMs: 60_000, timeoutMs: 0, warnings: 0 },
+  { delayMs: 2_000, timeoutMs: 5_000, warnings: 0 },
+])("close() warns only if its timeout abandons acknowledgements: %j", async (sim, { delayMs, timeoutMs, warnings }) => {
+  const { cluster, app, subscription } = await open(sim);
+  cluster.fault({ rpc: "Ack", delayMs, times: 100 });
+  await cluster.publish(topic, "0");
+  await subscription.run(() => {}, { limit: 1 });
+  await subscription.close({ timeoutMs });
+  const expected = { code: "CLOSE_WAITS", message: expect.stringContaining("confirmed all acknowledgements") };
+  expect(app.warnings()).toMatchObject(Array(warnings).fill(expected));
+});
+
 scenario("close() warns with CLOSE_WAITS about an abandoned iterator", async (sim) => {
   const { cluster, app, subscription } = await open(sim);
   await cluster.publish(topic, "0");
@@ -211,7 +224,7 @@ scenario.each(["auto", "manual"])("honors ack() after breaking out of a loop (%s
 scenario("never decodes with the wrong schema while the registry is unavailable", async (sim) => {
   const field = (name: string) => ({ name, type: "string" });
   const record = (...names: string[]) => ({ type: "record", name: "P", fields: names.map(field) });
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+  const { cluster, app, danube } = await setUp(sim, { faults: "0.23" });
   const schemaOf = (...names: string[]) =>
     app.modules.avro<{ first: string; last: string }>("people", { schema: record(...names), encoding: "datum" });
   await cluster.createTopic(topic);

@@ -1,4 +1,4 @@
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
 import type { RunOptions, Subscription } from "../../../src/entries/main.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { denied, setUp, shortWaitMs } from "../fixture.ts";
@@ -26,7 +26,7 @@ scenario("explain() reports why a subscription is not making progress", async (s
   await expectReason(
     sim,
     orders,
-    /has been processing message .* 9 other message\(s\) unacknowledged.*window .* is full.*backlog of up to 25/s,
+    /has been processing message .* 9 other message\(s\) unacknowledged.*window .* is full.*backlog of 25/s,
   );
   expect((await orders.explain()).partitions).toMatchObject([{ broker: { backlog: 25, open: 10, consumers: 1 } }]);
   expect(danube.health()).toEqual(healthy);
@@ -58,17 +58,27 @@ scenario.each<[string, RunOptions, boolean, boolean]>([
   await expect(orders.run(() => {})).rejects.toThrow(concurrency ? /set "concurrency"/ : /consumed; call stop\(\)/);
 });
 
-scenario.each([
-  ["0.15", /requires Danube 0\.17/],
-  ["0.23", /requires the permission ManageTopic/],
-])("explain() detects a missing ack() without broker diagnostics (%s)", async (sim, generation, reason) => {
-  const { danube, cluster } = await setUp(sim, { generation });
+scenario("explain() detects a missing ack() without broker diagnostics", async (sim) => {
+  const { danube, cluster } = await setUp(sim);
   cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
   const orders = await danube.subscribe({ ...billing, ack: "manual" });
   void orders.run(() => {});
   await Promise.all(numberedTexts(12).map((text) => cluster.publish(topic, text)));
   await expectReason(sim, orders, /10 message\(s\) waiting for message\.ack/);
-  await expectReason(sim, orders, reason);
+  await expectReason(sim, orders, /requires the permission ManageTopic/);
+});
+
+scenario("explain() asks the broker through the admin option", async (sim) => {
+  const { danube, admin, cluster } = await setUp(sim);
+  const explain = vi.fn(admin.subscriptions.explain);
+  const create = { dispatch: "reliable", partitions: 2 } as const;
+  const subscriptions = { ...admin.subscriptions, explain };
+  const orders = await danube.subscribe({ ...billing, create, admin: { ...admin, subscriptions } });
+  await cluster.publish(`${topic}-part-1`, "order");
+  expect((await orders.explain()).partitions.map(({ broker }) => broker?.backlog)).toEqual([0, 1]);
+  expect(explain).toHaveBeenCalledTimes(2);
+  explain.mockReturnValue(new Promise(() => {}));
+  await expectReason(sim, orders, /no diagnosis available/);
 });
 
 scenario.slow("health() reports a client with a standby consumer as ready", async (sim) => {

@@ -6,7 +6,7 @@ import { scenario } from "../harness/scenario.ts";
 // test/stress/soak/failover.ts runs the same drill on a real cluster.
 
 scenario("an order pipeline with admin recovers from a broker crash and a broker restart", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, faults: "0.15.1", failoverMs: 30_000 });
+  const cluster = await sim.startCluster({ brokers: 3, faults: "0.23", failoverMs: 30_000 });
   const pipeline = await startPipeline({
     name: "shop",
     connect(_, onEvent) {

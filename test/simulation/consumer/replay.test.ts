@@ -39,27 +39,24 @@ async function start(sim: Simulation, options: BrokerOptions = {}, partitions?: 
   };
 }
 
-scenario.each(["0.7", "0.15", "0.17", "0.23"])(
-  "only the subscriptions that failed handle a replay (Danube %s)",
-  async (sim, generation) => {
-    const { send, serve, letters, replay, cluster } = await start(sim, { generation });
-    const [billing, mail, audit] = [await serve("billing", ["a"]), await serve("mail", ["a"]), await serve("audit")];
-    await send("a", { key: "ada", attributes: { tenant: "north" }, deduplicationId: "order 1" });
-    await letters(2);
-    // A new process remembers no IDs.
-    await audit.subscription.close();
-    const newAudit = await serve("audit");
-    billing.fix();
-    mail.fix();
-    expect(await replay()).toEqual({ ...finished, replayed: 2 });
-    expect([billing.texts(), mail.texts(), newAudit.texts()]).toEqual([["a"], ["a"], []]);
-    expect(newAudit.subscription.status().duplicates).toBe(2);
-    expect(billing.handled[0]).toMatchObject({ id: "order 1", key: cluster.messages(topic)[0]?.key });
-    expect(Object.keys(billing.handled[0]?.attributes ?? {}).sort()).toEqual(["replay-run", "tenant"]);
-    await cluster.acknowledged(topic, "audit");
-    expect(await replay()).toEqual({ ...finished, replayed: 0 });
-  },
-);
+scenario("only the subscriptions that failed handle a replay", async (sim) => {
+  const { send, serve, letters, replay, cluster } = await start(sim);
+  const [billing, mail, audit] = [await serve("billing", ["a"]), await serve("mail", ["a"]), await serve("audit")];
+  await send("a", { key: "ada", attributes: { tenant: "north" }, deduplicationId: "order 1" });
+  await letters(2);
+  // A new process remembers no IDs.
+  await audit.subscription.close();
+  const newAudit = await serve("audit");
+  billing.fix();
+  mail.fix();
+  expect(await replay()).toEqual({ ...finished, replayed: 2 });
+  expect([billing.texts(), mail.texts(), newAudit.texts()]).toEqual([["a"], ["a"], []]);
+  expect(newAudit.subscription.status().duplicates).toBe(2);
+  expect(billing.handled[0]).toMatchObject({ id: "order 1", key: cluster.messages(topic)[0]?.key });
+  expect(Object.keys(billing.handled[0]?.attributes ?? {}).sort()).toEqual(["replay-run", "tenant"]);
+  await cluster.acknowledged(topic, "audit");
+  expect(await replay()).toEqual({ ...finished, replayed: 0 });
+});
 
 scenario("allSubscriptions replays a message once, to every subscription", async (sim) => {
   const { send, serve, letters, replay } = await start(sim);
@@ -86,7 +83,7 @@ scenario("replays two letters that differ only in their payload", async (sim) =>
 });
 
 scenario("a message that keeps failing in two subscriptions does not multiply", async (sim) => {
-  const { send, serve, letters, replay } = await start(sim, { generation: "0.15" });
+  const { send, serve, letters, replay } = await start(sim);
   await Promise.all([serve("billing", ["a"]), serve("mail", ["a"])]);
   await send("a");
   for (const count of [2, 4, 6]) {
@@ -95,50 +92,44 @@ scenario("a message that keeps failing in two subscriptions does not multiply", 
   }
 });
 
-scenario.each(["0.15", "0.17", "0.23"])(
-  "keeps the letters of a missing subscription, and replays those behind them (Danube %s)",
-  async (sim, generation) => {
-    const { send, serve, letters, replay, admin, danube } = await start(sim, { generation });
-    const log = await danube.subscribe({ topic: deadLetter, subscription: "log", create });
-    let logged = 0;
-    void log.run(() => logged++);
-    // More than the broker's window.
-    const orders = Array.from({ length: 12 }, (_, i) => `order ${i}`);
-    const [gone, mail] = [await serve("billing", [...orders]), await serve("mail", ["last"])];
-    for (const order of orders) {
-      await send(order);
-    }
-    await letters(12);
-    await send("last");
-    await letters(13);
-    await gone.subscription.close();
-    await sim.sleep(5_000);
-    await admin.subscriptions.unsubscribe(topic, "billing");
-    mail.fix();
-    expect(await replay()).toEqual({ ...finished, replayed: 1, kept: 12 });
-    expect(await replay()).toEqual({ ...finished, replayed: 0, kept: 12 });
-    expect([mail.texts().at(-1), logged]).toEqual(["last", 13]);
+scenario("keeps the letters of a missing subscription, and replays those behind them", async (sim) => {
+  const { send, serve, letters, replay, admin, danube } = await start(sim);
+  const log = await danube.subscribe({ topic: deadLetter, subscription: "log", create });
+  let logged = 0;
+  void log.run(() => logged++);
+  // More than the broker's window.
+  const orders = Array.from({ length: 12 }, (_, i) => `order ${i}`);
+  const [gone, mail] = [await serve("billing", [...orders]), await serve("mail", ["last"])];
+  for (const order of orders) {
+    await send(order);
+  }
+  await letters(12);
+  await send("last");
+  await letters(13);
+  await gone.subscription.close();
+  await sim.sleep(5_000);
+  await admin.subscriptions.unsubscribe(topic, "billing");
+  mail.fix();
+  expect(await replay()).toEqual({ ...finished, replayed: 1, kept: 12 });
+  expect(await replay()).toEqual({ ...finished, replayed: 0, kept: 12 });
+  expect([mail.texts().at(-1), logged]).toEqual(["last", 13]);
 
-    const billing = await serve("billing");
-    expect(await replay()).toEqual({ ...finished, replayed: 12 });
-    expect(billing.texts()).toEqual(orders);
-  },
-);
+  const billing = await serve("billing");
+  expect(await replay()).toEqual({ ...finished, replayed: 12 });
+  expect(billing.texts()).toEqual(orders);
+});
 
-scenario.each(["0.15", "0.23"])(
-  "replays to a subscription whose consumers are stopped (Danube %s)",
-  async (sim, generation) => {
-    const { send, serve, letters, replay, cluster } = await start(sim, { generation });
-    const stopped = await serve("billing", ["a"]);
-    await send("a");
-    await letters(1);
-    await cluster.acknowledged(topic, "billing");
-    await stopped.subscription.close();
-    expect(await replay()).toEqual({ ...finished, replayed: 1 });
-    const billing = await serve("billing");
-    await sim.eventually(() => expect(billing.texts()).toEqual(["a"]));
-  },
-);
+scenario("replays to a subscription whose consumers are stopped", async (sim) => {
+  const { send, serve, letters, replay, cluster } = await start(sim);
+  const stopped = await serve("billing", ["a"]);
+  await send("a");
+  await letters(1);
+  await cluster.acknowledged(topic, "billing");
+  await stopped.subscription.close();
+  expect(await replay()).toEqual({ ...finished, replayed: 1 });
+  const billing = await serve("billing");
+  await sim.eventually(() => expect(billing.texts()).toEqual(["a"]));
+});
 
 scenario("replays to the original partition, which may be the only one with the subscription", async (sim) => {
   const { danube, serve, letters, replay } = await start(sim, {}, 3);
@@ -218,15 +209,13 @@ scenario.each([
 );
 
 scenario.each([
-  ["0.15", undefined],
-  ["0.15", 2],
-  ["0.17", undefined],
-  ["0.23", 2],
-] as const)("leaves a wrong topic as it was (Danube %s, %s partitions)", async (sim, generation, partitions) => {
-  const { serve, danube, admin, app, cluster } = await start(sim, { generation }, partitions);
+  [undefined, true],
+  [undefined, false],
+  [2, true],
+] as const)("leaves a wrong topic as it was (%s partitions, ManageTopic: %s)", async (sim, partitions, canManage) => {
+  const { serve, danube, admin, app, cluster } = await start(sim, {}, partitions);
   await serve("billing");
-  if (generation === "0.17") {
-    // Without ManageTopic.
+  if (!canManage) {
     cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
     cluster.fault({ rpc: "ListSubscriptions", ...denied, times: 1 });
   }
@@ -236,23 +225,16 @@ scenario.each([
   expect((await admin.topics.describe(topic)).subscriptions).toEqual(["billing"]);
 });
 
-scenario.each(["0.15", "0.23"])(
-  "replays after the dead-letter topic has moved (Danube %s)",
-  async (sim, generation) => {
-    const { send, serve, letters, replay, admin } = await start(sim, { generation, brokers: 2 });
-    const billing = await serve("billing", ["a"]);
-    await send("a");
-    await letters(1);
-    await admin.topics.unload(deadLetter);
-    await sim.sleep(shortWaitMs);
-    billing.fix();
-    const skipTopicCheck = generation === "0.15";
-    if (skipTopicCheck) {
-      await expect(replay()).rejects.toMatchObject(failure("TOPIC_CONFLICT", /"skipTopicCheck"/));
-    }
-    expect(await replay({ skipTopicCheck })).toEqual({ ...finished, replayed: 1 });
-  },
-);
+scenario("replays after the dead-letter topic has moved", async (sim) => {
+  const { send, serve, letters, replay, admin } = await start(sim, { brokers: 2 });
+  const billing = await serve("billing", ["a"]);
+  await send("a");
+  await letters(1);
+  await admin.topics.unload(deadLetter);
+  await sim.sleep(shortWaitMs);
+  billing.fix();
+  expect(await replay()).toEqual({ ...finished, replayed: 1 });
+});
 
 scenario("fails if a topic with the subscription has only other messages", async (sim) => {
   const { send, serve, letters, replay, danube } = await start(sim);
@@ -282,15 +264,10 @@ async function failSignups(sim: Simulation, { danube, letters }: Awaited<ReturnT
   return { options, signups };
 }
 
-scenario.each([
-  ["0.15", false],
-  ["0.15", true],
-  ["0.17", false],
-  ["0.23", false],
-] as const)(
-  "keeps the dead letters of a non-reliable topic until consumersRunning is set (Danube %s, allSubscriptions: %s)",
-  async (sim, generation, allSubscriptions) => {
-    const fixture = await start(sim, { generation });
+scenario.each([false, true])(
+  "keeps the dead letters of a non-reliable topic until consumersRunning is set (allSubscriptions: %s)",
+  async (sim, allSubscriptions) => {
+    const fixture = await start(sim);
     const { send, serve, letters, replay, cluster, danube } = fixture;
     const { options, signups } = await failSignups(sim, fixture);
     const billing = await serve("billing", ["a"]);
@@ -311,15 +288,3 @@ scenario.each([
     expect(mailed).toEqual(signups);
   },
 );
-
-scenario("a dispatch that the broker does not report counts as non-reliable", async (sim) => {
-  const { send, serve, letters, replay } = await start(sim, { generation: "0.4" });
-  const billing = await serve("billing", ["a"]);
-  await send("a");
-  await letters(1);
-  billing.fix();
-  await expect(replay()).rejects.toMatchObject(failure("DISPATCH_MISMATCH", /not known to be reliable/));
-  expect(billing.texts()).toEqual([]);
-  await replay({ consumersRunning: true });
-  expect(billing.texts()).toEqual(["a"]);
-});

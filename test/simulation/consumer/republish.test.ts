@@ -1,7 +1,7 @@
 // Follows "Republish lost messages" in docs/recovery.md.
 
-import { describe, expect } from "vitest";
-import { allBugsOf, failoverMs, setUp } from "../fixture.ts";
+import { expect } from "vitest";
+import { failoverMs, setUp } from "../fixture.ts";
 import { epochMs } from "../harness/clock.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -10,16 +10,15 @@ const topic = "/default/orders";
 const subscription = "billing";
 
 /** Kills the broker of a consumer that has a stored cursor and a backlog. */
-async function crash(sim: Simulation, hasAdmin: boolean) {
-  const faults = allBugsOf("0.15");
-  const { admin, cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3, failoverMs, faults });
+async function crash(sim: Simulation) {
+  const { cluster, app, danube } = await setUp(sim, { brokers: 3, failoverMs, faults: "0.23" });
   await cluster.createTopic(topic);
   await cluster.moveTopic(topic, 1);
   const outbox: { id: string; sentAt: number }[] = [];
   const handled: string[] = [];
 
   async function subscribe() {
-    const opened = await danube.subscribe({ topic, subscription, type: "exclusive", ...(hasAdmin && { admin }) });
+    const opened = await danube.subscribe({ topic, subscription, type: "exclusive" });
     void opened.run(async ({ text }) => {
       await app.sleep(30);
       handled.push(text());
@@ -41,7 +40,7 @@ async function crash(sim: Simulation, hasAdmin: boolean) {
 
   async function recreateIfSuspect(): Promise<void> {
     await sim.sleep(15_000);
-    if (!hasAdmin && app.warnings().some(({ code }) => code === "SUBSCRIPTION_SUSPECT")) {
+    if (app.warnings().some(({ code }) => code === "SUBSCRIPTION_SUSPECT")) {
       await orders.close();
       // Like the CLI, another process: a deletion in the consumer's process would clear its handled IDs.
       await sim.spawn().connectAdmin().subscriptions.unsubscribe(topic, subscription);
@@ -50,12 +49,12 @@ async function crash(sim: Simulation, hasAdmin: boolean) {
     await sim.sleep(30_000);
   }
 
-  async function republish(perSecond = 20): Promise<void> {
+  async function republish(): Promise<void> {
     const starts = app.warnings().flatMap(({ message }) => /sent from (\S+Z)/.exec(message)?.[1] ?? []);
     const from = Math.min(...starts.map(Date.parse));
     for (const { id } of outbox.filter(({ sentAt }) => sentAt >= from)) {
       await send(id, { deduplicationId: id });
-      await sim.sleep(1000 / perSecond);
+      await sim.sleep(50);
     }
     await sim.sleep(30_000);
   }
@@ -68,30 +67,18 @@ async function crash(sim: Simulation, hasAdmin: boolean) {
     lost: outbox.filter(({ id }) => !handled.includes(id)).length,
     repeated: handled.length - new Set(handled).size,
   });
-  return { app, publish, recreateIfSuspect, republish, outcome };
+  return { publish, recreateIfSuspect, republish, outcome };
 }
 
-describe.each([false, true])("admin: %s", (hasAdmin) => {
-  scenario.slow.each(["busy", "quiet"] as const)(
-    "republishing to a %s topic handles every message once",
-    async (sim, load) => {
-      const { publish, recreateIfSuspect, republish, outcome } = await crash(sim, hasAdmin);
-      expect(outcome().lost).toBeGreaterThan(0);
-      const traffic = publish(load === "busy" ? 300 : 0, 200);
-      await recreateIfSuspect();
-      await Promise.all([republish(), traffic]);
-      await sim.sleep(1_000);
-      expect(outcome()).toEqual({ lost: 0, repeated: 0 });
-    },
-  );
-});
-
-scenario.slow("a slower repetition recovers the messages that a fast one loses", async (sim) => {
-  const { app, publish, recreateIfSuspect, republish, outcome } = await crash(sim, false);
-  await recreateIfSuspect();
-  await Promise.all([republish(1_000), publish(400, 0)]);
-  expect(app.warnings().at(-1)?.message).toContain("the broker skipped");
-  expect(outcome().lost).toBeGreaterThan(0);
-  await republish();
-  expect(outcome()).toEqual({ lost: 0, repeated: 0 });
-});
+scenario.slow.each(["busy", "quiet"] as const)(
+  "republishing to a %s topic handles every message once",
+  async (sim, load) => {
+    const { publish, recreateIfSuspect, republish, outcome } = await crash(sim);
+    expect(outcome().lost).toBeGreaterThan(0);
+    const traffic = publish(load === "busy" ? 300 : 0, 200);
+    await recreateIfSuspect();
+    await Promise.all([republish(), traffic]);
+    await sim.sleep(1_000);
+    expect(outcome()).toEqual({ lost: 0, repeated: 0 });
+  },
+);

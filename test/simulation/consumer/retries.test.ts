@@ -69,7 +69,7 @@ scenario.each(["nack", "break"])("a loop that retries by %s lets other callbacks
 });
 
 scenario("a run without concurrency keeps the order of all keys, even across a pause", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15" });
+  const { cluster, app, danube } = await setUp(sim);
   const { run, stop } = await danube.subscribe(options);
   const publish = (...texts: string[]) =>
     Promise.all(texts.map((text) => cluster.publish(topic, text, { key: text[0] })));

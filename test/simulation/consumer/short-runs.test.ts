@@ -31,23 +31,6 @@ scenario.each<[string, (subscription: Subscription, app: Application) => unknown
   expect(app.warnings()).toEqual([]);
 });
 
-scenario.each([
-  ["exclusive", "0.15.1", 266, ["MESSAGES_MISSED"]],
-  ["shared", "0.15.1", 266, ["BACKLOG_SUSPECT"]],
-  ["shared", "0.23", 266, []],
-])("a job that closes at once reports a skipped backlog (%s, %s)", async (sim, type, faults, limit, codes) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: faults === "0.23" ? faults : "0.15", faults });
-  await cluster.createTopic(topic, { dispatch: "reliable" });
-  const { run } = await danube.subscribe({ ...options, type });
-  for (let i = 0; i < 400; i++) {
-    await cluster.publish(topic, String(i));
-    await sim.sleep(1);
-  }
-  await run(() => {}, { limit });
-  await danube.close();
-  expect(app.warnings().map(({ code }) => code)).toEqual(codes);
-});
-
 scenario.each<[string, number, (app: Application) => RunOptions]>([
   ["forMs", 1, () => ({ forMs: 1_000 })],
   ["a timeout signal", 1, (app) => ({ signal: app.timeoutSignal(1_000) })],
@@ -62,10 +45,10 @@ scenario.each<[string, number, (app: Application) => RunOptions]>([
   expect(status().deadLettered).toBe(deadLettered);
 });
 
-scenario("a job that handles a backlog of 255 messages and closes does not warn", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+scenario("a job that handles a backlog of 400 messages and closes does not warn", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim, { faults: "0.23" });
   await (await danube.subscribe({ ...options, create: { dispatch: "reliable" } })).close();
-  for (const limit of [3, 255]) {
+  for (const limit of [3, 400]) {
     await sim.sleep(1_000);
     for (let i = 0; i < limit; i++) {
       await cluster.publish(topic, String(i));

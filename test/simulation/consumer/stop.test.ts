@@ -9,7 +9,7 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/orders";
 
 async function open(sim: Simulation, options: Partial<SubscribeOptions> = {}) {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15" });
+  const { cluster, app, danube } = await setUp(sim);
   await cluster.createTopic(topic);
   return { cluster, app, subscription: await danube.subscribe({ topic, subscription: "s", ...options }) };
 }
@@ -56,12 +56,17 @@ describe.each(readers)("%s", (_, read) => {
     expect(seen).toEqual(["two"]);
   });
 
-  scenario("rejects reads from a stopped key-shared subscription with CLOSED", async (sim) => {
-    const { cluster, app, subscription } = await open(sim, { type: "key-shared" });
-    const readLoop = read(app, subscription, () => subscription.stop());
-    await cluster.publish(topic, "one");
-    await readLoop;
-    await expect(read(app, subscription, () => {})).rejects.toMatchObject({ code: "CLOSED" });
+  scenario.each(["shared", "exclusive", "key-shared"])("stops at once, and resumes (%s)", async (sim, type) => {
+    const { cluster, app, subscription } = await open(sim, { type });
+    const seen: string[] = [];
+    const reading = read(app, subscription, ({ text }) => seen.push(text()) && subscription.stop());
+    await cluster.publish(topic, "one", { key: "a" });
+    await reading;
+    await cluster.publish(topic, "two", { key: "b" });
+    await sim.sleep(2_000);
+    expect(seen).toEqual(["one"]);
+    await read(app, subscription, ({ text }) => seen.push(text()), 3_000);
+    expect([seen, app.warnings()]).toEqual([["one", "two"], []]);
   });
 });
 
@@ -79,11 +84,29 @@ scenario.each(["shared", "key-shared"])("stop({ timeoutMs }) aborts a hanging ha
   expect(await running).toEqual({ handled: 0, failed: 0, reason: "stopped" });
   // An abort does not count as a handler failure.
   expect(subscription.status().deadLettered).toBe(0);
-  if (type === "shared") {
-    const seen: string[] = [];
-    await subscription.run((message) => seen.push(message.text()), { limit: 1 });
-    expect(seen).toEqual(["one"]);
+  const seen: string[] = [];
+  await subscription.run((message) => seen.push(message.text()), { limit: 1 });
+  expect(seen).toEqual(["one"]);
+});
+
+scenario.each([
+  ["shared", "stop"],
+  ["key-shared", "stop"],
+  ["key-shared", "signal"],
+] as const)("a %s consumer starts no queued message after its %s", async (sim, type, how) => {
+  const { cluster, app, subscription } = await open(sim, { type });
+  for (const key of ["a", "b", "c"]) {
+    await cluster.publish(topic, key, { key });
   }
+  const shutdown = new AbortController();
+  const end = how === "stop" ? subscription.stop : () => shutdown.abort();
+  const running = subscription.run(() => app.sleep(100).then(() => end()), { signal: shutdown.signal });
+  expect(await running).toMatchObject({ handled: 1 });
+  await subscription.close();
+  const next = await sim.spawn().connect().subscribe({ topic, subscription: "s", type });
+  const seen: string[] = [];
+  await next.run(({ text }) => seen.push(text()), { forMs: 2_000 });
+  expect([seen, app.warnings()]).toEqual([["b", "c"], []]);
 });
 
 scenario("a timeout passed to stop() does not abort the next run()", async (sim) => {

@@ -10,7 +10,7 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/t";
 
 async function start(sim: Simulation, options: BrokerOptions = {}) {
-  const fixture = await setUp(sim, { generation: "0.15", ...options });
+  const fixture = await setUp(sim, options);
   const warning = (code: Warning["code"]) => sim.until(() => fixture.app.warnings(code).length > 0, shortWaitMs);
   return { ...fixture, warning };
 }
@@ -83,59 +83,6 @@ scenario("NO_BROKER_ANSWERS: warns when the broker of an idle consumer dies", as
   expect(subscription.status().ready).toBe(false);
 });
 
-scenario("MESSAGES_MISSED: counts the messages that the broker skipped for a disconnected consumer", async (sim) => {
-  const { cluster, app, danube, warning } = await start(sim, { faults: ["lag-is-lost"] });
-  await cluster.createTopic(topic);
-  const subscribed = { topic, subscription: "s", type: "exclusive" } as const;
-  const first = await danube.subscribe(subscribed);
-  for (let i = 0; i < 20; i++) {
-    await cluster.publish(topic, String(i));
-  }
-  await first.run(() => {}, { limit: 20 });
-  await first.close();
-  for (let i = 20; i < 620; i++) {
-    await cluster.publish(topic, String(i));
-  }
-  const second = await danube.subscribe(subscribed);
-  const { handled } = await second.run(() => {}, { forMs: 3_000 });
-  expect(handled).toBeLessThan(600);
-  await warning("MESSAGES_MISSED");
-  expect(app.warnings()[0]?.message).toContain('"Recover a skipped backlog" in docs/recovery.md');
-  const missed = app.warnings().map(({ message }) => Number(/skipped (\d+) message/.exec(message)?.[1]));
-  expect(second.status().missed).toBe(missed.reduce((sum, count) => sum + count, 0));
-  expect(handled + second.status().missed).toBe(600);
-});
-
-scenario.slow("MESSAGES_MISSED: merges the gaps of a consumer that keeps lagging", async (sim) => {
-  const { cluster, app, danube } = await start(sim, { faults: ["lag-is-lost"] });
-  await cluster.createTopic(topic);
-  const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive" });
-  void subscription.run(() => app.sleep(40));
-  for (let i = 0; i < 700; i++) {
-    await cluster.publish(topic, String(i));
-    await sim.sleep(10);
-  }
-  await sim.sleep(20_000);
-  const { handled, missed } = subscription.status();
-  const counts = app.warnings().flatMap(({ message }) => /skipped (\d+) message/.exec(message)?.[1] ?? []);
-  expect(counts).toHaveLength(2);
-  expect([Number(counts[0]) + Number(counts[1]), handled + missed]).toEqual([missed, 700]);
-});
-
-scenario("BACKLOG_SUSPECT: reports a second loss while the first is still listed as a stall", async (sim) => {
-  const { cluster, app, danube } = await start(sim, { generation: "0.15", faults: ["lag-is-lost"] });
-  await cluster.createTopic(topic);
-  const subscription = await danube.subscribe({ topic, subscription: "s" });
-  for (const round of [1, 2]) {
-    for (let i = 0; i < 400; i++) {
-      await cluster.publish(topic, String(i));
-    }
-    await subscription.run(() => {}, { forMs: 20_000 });
-    const warning = { code: "BACKLOG_SUSPECT", message: expect.stringMatching(/sent from 20.*Z to 20.*Z/) };
-    expect(app.warnings()).toMatchObject(Array(round).fill(warning));
-  }
-});
-
 scenario.slow("TOPIC_MISSING: warns once for each deletion", async (sim) => {
   const { cluster, app, admin, danube } = await start(sim);
   await cluster.createTopic(topic);
@@ -147,23 +94,6 @@ scenario.slow("TOPIC_MISSING: warns once for each deletion", async (sim) => {
     await cluster.createTopic(topic);
     await sim.eventually(() => expect(danube.health().ready).toBe(true));
   }
-});
-
-scenario("a stopped key-shared loop still retries a nacked message", async (sim) => {
-  const { cluster, app, danube } = await start(sim);
-  await cluster.createTopic(topic);
-  const subscription = await danube.subscribe({ topic, subscription: "s", type: "key-shared" });
-  await cluster.publish(topic, "first", { key: "a" });
-  await cluster.publish(topic, "second", { key: "b" });
-  for await (const message of subscription) {
-    if (message.text() === "second" && message.attempt === 1) {
-      subscription.stop();
-      message.nack({ delayMs: 2_000 });
-    }
-  }
-  await subscription.close();
-  expect(subscription.status().handled).toBe(2);
-  expect(app.warnings()).toMatchObject([{ code: "KEY_SHARED_UNRELIABLE" }]);
 });
 
 scenario.slow(

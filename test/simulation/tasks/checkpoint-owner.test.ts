@@ -28,8 +28,8 @@ async function nextCheckpoint(subscription: Subscription): Promise<string> {
 }
 
 /** `render` has dead-lettered a document after a checkpoint, and `index` has handled it. */
-async function withDeadLetter(sim: Simulation, generation: "0.15" | "0.23" = "0.23") {
-  const fixture = await setUp(sim, { generation });
+async function withDeadLetter(sim: Simulation) {
+  const fixture = await setUp(sim);
   const { danube, admin } = fixture;
   const { send } = await danube.createProducer({ topic, dispatch: "reliable", partitions: 2 });
   const [render, index] = [await subscribe(danube, "render"), await subscribe(danube, "index")];
@@ -49,15 +49,14 @@ async function withDeadLetter(sim: Simulation, generation: "0.15" | "0.23" = "0.
   return { ...fixture, render, index, republish, replay };
 }
 
-scenario.each([
-  ["republish", "0.15"],
-  ["republish", "0.23"],
-  ["replay", "0.23"],
-])("only the writer resumes from a dead letter's checkpoint (%s, Danube %s)", async (sim, mode, generation) => {
-  const fixture = await withDeadLetter(sim, generation);
-  await fixture[mode]();
-  expect([await nextCheckpoint(fixture.index), await nextCheckpoint(fixture.render)]).toEqual(["none", "page 70"]);
-});
+scenario.each(["republish", "replay"] as const)(
+  "only the writer resumes from a dead letter's checkpoint (%s)",
+  async (sim, mode) => {
+    const fixture = await withDeadLetter(sim);
+    await fixture[mode]();
+    expect([await nextCheckpoint(fixture.index), await nextCheckpoint(fixture.render)]).toEqual(["none", "page 70"]);
+  },
+);
 
 scenario("a subscription with the same name on another topic does not resume", async (sim) => {
   const { danube, republish } = await withDeadLetter(sim);

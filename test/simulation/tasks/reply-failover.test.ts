@@ -9,7 +9,7 @@ const topic = "/default/prices";
 
 /** Starts a requester whose reply topic is on broker 1, and is old enough to have a stored cursor. */
 async function start(sim: Simulation) {
-  const fixture = await setUp(sim, { generation: "0.15", brokers: 3, failoverMs: 5_000 });
+  const fixture = await setUp(sim, { brokers: 3, failoverMs: 5_000, faults: "0.23" });
   for (const [owner, name] of [topic, "/default/_replies"].entries()) {
     await fixture.cluster.createTopic(name);
     await fixture.cluster.moveTopic(name, owner);
@@ -21,6 +21,17 @@ async function start(sim: Simulation) {
   await request("before");
   return { ...fixture, request };
 }
+
+scenario("replies are not skipped after a failover has left the cursor past the end of the log", async (sim) => {
+  const { cluster, request } = await start(sim);
+  for (let i = 0; i < 40; i++) {
+    await request("before");
+    await sim.sleep(200);
+  }
+  await cluster.kill(1);
+  await sim.sleep(20_000);
+  expect((await request("after", { timeoutMs: 5_000 })).text()).toBe("after");
+});
 
 scenario.slow("a requester recovers from an outage that outlasts createTimeoutMs", async (sim) => {
   const { cluster, danube, request } = await start(sim);

@@ -1,5 +1,6 @@
-import { describe, expect } from "vitest";
-import { allBugsOf, setUp } from "../fixture.ts";
+import { expect } from "vitest";
+import { denied, setUp } from "../fixture.ts";
+import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -8,11 +9,17 @@ import type { Simulation } from "../harness/simulation.ts";
 const topic = "/default/quotes";
 const replyTopic = "/default/_replies";
 const timeoutMs = 3_000;
-const stallBugs = ["resumed-subscription-stops", "sixth-delivery-stops-subscription"];
 
-async function start(sim: Simulation, generation: "0.15" | "0.23", replyPartitions?: number, stalls = stallBugs) {
-  const faults = allBugsOf(generation).filter((bug) => stalls.includes(bug));
-  const fixture = await setUp(sim, { generation, brokers: 3, faults });
+/** Pauses a process for longer than six deliveries of a reply take. */
+async function freeze(sim: Simulation, app: Application): Promise<void> {
+  app.pause();
+  await sim.sleep(240_000);
+  app.resume();
+  await sim.sleep(1_000);
+}
+
+async function start(sim: Simulation, replyPartitions?: number) {
+  const fixture = await setUp(sim, { brokers: 3, faults: ["sixth-delivery-stops-subscription"] });
   const { cluster, app, danube } = fixture;
   await cluster.createTopic(topic);
   await cluster.createTopic(replyTopic, { partitions: replyPartitions });
@@ -42,49 +49,53 @@ async function start(sim: Simulation, generation: "0.15" | "0.23", replyPartitio
   return { ...fixture, requester, burst, move, timeOut, subscriptionName };
 }
 
-describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
-  scenario.each([
-    ["timeoutMs", undefined],
-    ["signal", undefined],
-    ["timeoutMs", 2],
-  ])("replies resume after a move, with %s and %s reply partitions", async (sim, limit, partitions) => {
-    const { burst, move } = await start(sim, generation, partitions);
-    await move(1);
-    await move(0);
-    const failures = [await burst(limit), await burst(limit), await burst(limit)];
-    expect(failures.some((count) => count > 0)).toBe(generation === "0.15");
-    expect([await burst(limit), await burst(limit)]).toEqual([0, 0]);
-  });
-
-  scenario("replies resume after the process was frozen", async (sim) => {
-    const { app, burst } = await start(sim, generation);
-    const other = await sim.spawn().connect().createRequester({ topic });
-    app.pause();
-    await other.request("price");
-    await sim.sleep(240_000);
-    expect(await burst("timeoutMs", other)).toBe(0);
-    app.resume();
-    expect(await burst()).toBe(10);
-    await burst();
-    expect(await burst()).toBe(0);
-  });
-});
-
-scenario.slow("the next requester does not continue a subscription whose topic has moved", async (sim) => {
-  const { danube, requester, burst, move } = await start(sim, "0.15");
+scenario.each([undefined, 2])("a move keeps the subscription, with %s reply partitions", async (sim, partitions) => {
+  const { burst, move, subscriptionName } = await start(sim, partitions);
+  const name = subscriptionName();
   await move(1);
-  await requester.close();
-  const next = await danube.createRequester({ topic });
-  expect([await burst("timeoutMs", next), await burst("timeoutMs", next)]).toEqual([0, 0]);
+  await move(0);
+  expect([await burst(), await burst(), subscriptionName()]).toEqual([0, 0, name]);
 });
+
+scenario.each([
+  ["timeoutMs", undefined],
+  ["signal", undefined],
+  ["timeoutMs", 2],
+] as const)("replies resume after a freeze, with %s and %s reply partitions", async (sim, limit, partitions) => {
+  const { app, burst } = await start(sim, partitions);
+  const other = await sim.spawn().connect().createRequester({ topic });
+  app.pause();
+  await Promise.all([other.request("price"), other.request("price")]);
+  await sim.sleep(240_000);
+  expect(await burst("timeoutMs", other)).toBe(0);
+  app.resume();
+  expect(await burst(limit)).toBe(10);
+  await burst(limit);
+  expect(await burst(limit)).toBe(0);
+});
+
+scenario.slow.each([false, true])(
+  "the next requester continues a leftover subscription unless its topic has moved (%s)",
+  async (sim, hasMoved) => {
+    const { cluster, danube, requester, burst, move, subscriptionName } = await start(sim);
+    const name = subscriptionName();
+    cluster.fault({ rpc: "Unsubscribe", ...denied });
+    await requester.close();
+    if (hasMoved) {
+      await move(1);
+    }
+    const next = await danube.createRequester({ topic });
+    expect([await burst("timeoutMs", next), subscriptionName() === name]).toEqual([0, !hasMoved]);
+  },
+);
 
 scenario.slow("a named subscription that is replaced needlessly has no backlog for the next process", async (sim) => {
-  const { cluster, requester, move } = await start(sim, "0.15", undefined, []);
+  const { cluster, requester } = await start(sim);
   await requester.close();
   const app = sim.spawn();
   const danube = app.connect();
   const { request } = await danube.createRequester({ topic, replySubscription: "mine" });
-  await move(1);
+  await freeze(sim, app);
   await expect(request("ignore", { timeoutMs })).rejects.toThrow("being replaced");
   for (let i = 0; i < 20; i++) {
     await request("price");
@@ -96,12 +107,10 @@ scenario.slow("a named subscription that is replaced needlessly has no backlog f
 });
 
 scenario.slow("a needless replacement delays no request", async (sim) => {
-  const { move } = await start(sim, "0.23");
+  await start(sim);
   const app = sim.spawn({ rttMs: 150 });
   const { request } = await app.connect().createRequester({ topic });
-  await move(1);
-  await request("price");
-  await sim.sleep(1_000);
+  await freeze(sim, app);
   await expect(request("ignore", { timeoutMs })).rejects.toThrow("being replaced");
   for (let i = 0; i < 20; i++) {
     expect((await request("price", { timeoutMs: 400 })).text()).toBe("3");
@@ -109,9 +118,10 @@ scenario.slow("a needless replacement delays no request", async (sim) => {
 });
 
 scenario.slow("a request that is sent during a needless replacement gets its reply from the old one", async (sim) => {
-  const { cluster, move } = await start(sim, "0.23");
-  const { request } = await sim.spawn({ rttMs: 150 }).connect().createRequester({ topic });
-  await move(1);
+  const { cluster } = await start(sim);
+  const app = sim.spawn({ rttMs: 150 });
+  const { request } = await app.connect().createRequester({ topic });
+  await freeze(sim, app);
   cluster.fault({ rpc: "Subscribe", delayMs: 1_000, times: 1 });
   await expect(request("ignore", { timeoutMs })).rejects.toThrow("being replaced");
   // These keep the reply in the old subscription until the new one is open.
@@ -120,9 +130,10 @@ scenario.slow("a request that is sent during a needless replacement gets its rep
 });
 
 scenario.slow("a needless replacement does not prevent skipping other clients' replies", async (sim) => {
-  const { cluster, move } = await start(sim, "0.15", undefined, []);
-  const { request } = await sim.spawn({ rttMs: 150 }).connect().createRequester({ topic });
-  await move(1);
+  const { cluster } = await start(sim);
+  const app = sim.spawn({ rttMs: 150 });
+  const { request } = await app.connect().createRequester({ topic });
+  await freeze(sim, app);
   await expect(request("ignore", { timeoutMs })).rejects.toThrow("being replaced");
   await sim.sleep(5_000);
   // 45 s of replies, at ten per round trip.
@@ -132,7 +143,7 @@ scenario.slow("a needless replacement does not prevent skipping other clients' r
 });
 
 scenario.slow("timeouts alone replace no subscription", async (sim) => {
-  const { timeOut, subscriptionName } = await start(sim, "0.15");
+  const { timeOut, subscriptionName } = await start(sim);
   const name = subscriptionName();
   for (let i = 0; i < 5; i++) {
     await timeOut();
@@ -141,7 +152,7 @@ scenario.slow("timeouts alone replace no subscription", async (sim) => {
 });
 
 scenario.slow("replies from before a freeze do not prove that the subscription has survived it", async (sim) => {
-  const { cluster, burst } = await start(sim, "0.15");
+  const { cluster, burst } = await start(sim);
   const app = sim.spawn({ downMbit: 1 });
   const requester = await app.connect().createRequester({ topic });
   app.pause();
@@ -156,12 +167,9 @@ scenario.slow("replies from before a freeze do not prove that the subscription h
 });
 
 scenario.slow("a subscription that has survived a freeze is kept", async (sim) => {
-  const { app, burst, timeOut, subscriptionName } = await start(sim, "0.15");
+  const { app, burst, timeOut, subscriptionName } = await start(sim);
   const name = subscriptionName();
-  app.pause();
-  await sim.sleep(240_000);
-  app.resume();
-  await sim.sleep(1_000);
+  await freeze(sim, app);
   expect(await burst()).toBe(0);
   await sim.sleep(1_000);
   await timeOut();
@@ -169,16 +177,21 @@ scenario.slow("a subscription that has survived a freeze is kept", async (sim) =
   expect(subscriptionName()).toBe(name);
 });
 
-scenario.slow("one move replaces at most one subscription, and a slow request still gets its reply", async (sim) => {
-  const { admin, requester, move, timeOut } = await start(sim, "0.15");
+scenario.slow("one freeze replaces at most one subscription, and a slow request still gets its reply", async (sim) => {
+  const { app, admin, requester, timeOut, subscriptionName } = await start(sim);
   const worker = sim.spawn();
   const slow = await worker.connect().subscribe({ topic, subscription: "slow" });
   void slow.run(({ reply }) => worker.sleep(8_000).then(() => reply("late")), { limit: 1 });
-  await move(1);
+  await freeze(sim, app);
   const pending = requester.request("ignore");
-  for (let i = 0; i < 5; i++) {
+  await timeOut();
+  await sim.sleep(100);
+  const replacement = subscriptionName();
+  for (let i = 0; i < 4; i++) {
     await timeOut();
   }
   expect((await pending).text()).toBe("late");
-  expect(await admin.subscriptions.list(replyTopic)).toHaveLength(2);
+  await sim.sleep(1_000);
+  // The first one has been deleted.
+  expect(await admin.subscriptions.list(replyTopic)).toEqual([replacement]);
 });

@@ -42,7 +42,7 @@ scenario("supports replies with different schemas on one reply topic", async (si
 });
 
 scenario("rejects a pending request on timeout, abort or close()", async (sim) => {
-  const { danube, cluster } = await setUp(sim, { generation: "0.15" });
+  const { danube, cluster } = await setUp(sim);
   const { request, close } = await danube.createRequester({ topic });
   await expect(request("late", { timeoutMs: 500 })).rejects.toMatchObject({ code: "TIMEOUT" });
   await expect(request("never", { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: "CANCELED" });

@@ -4,16 +4,13 @@ import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 import { run } from "../../support/command.ts";
 
-// Danube 0.17 or later writes the dead letters of each partition to a separate topic.
+// Danube writes the dead letters of each partition to a separate topic.
 
-test.concurrent.each([
-  ["0.17", 3],
-  ["0.23", 1],
-] as const)(
-  "reads, describes and deletes per-partition dead-letter topics (Danube %s, brokers: %i)",
+test.concurrent.each([3, 1])(
+  "reads, describes and deletes per-partition dead-letter topics (brokers: %i)",
   { tags: "sampled", timeout: 60_000 },
-  async (generation, brokers) => {
-    await using broker = await startBroker({ generation, brokers, redeliveryMs: 50 });
+  async (brokers) => {
+    await using broker = await startBroker({ brokers, redeliveryMs: 50 });
     await using danube = connect({ brokers: broker.urls });
     await using admin = connectAdmin(broker.adminUrl);
     await broker.createTopic("/default/jobs", { intent: "event_stream", partitions: 2 });

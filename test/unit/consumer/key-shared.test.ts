@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from "vitest";
-import { type ConnectOptions, connect, type DanubeEvent, type SubscribeOptions } from "../../../src/entries/main.ts";
+import { connect, type DanubeEvent, type SubscribeOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions, EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
@@ -14,42 +14,15 @@ async function start(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
   return broker;
 }
 
-function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {}) {
+function client({ urls }: EmbeddedBroker) {
   const events: DanubeEvent[] = [];
-  const danube = connect({ brokers: urls, onEvent: (event) => events.push(event), ...options });
+  const danube = connect({ brokers: urls, onEvent: (event) => events.push(event) });
   onTestFinished(() => danube.close({ timeoutMs: 0 }));
   const subscribe = (overrides: Partial<SubscribeOptions> = {}) =>
     danube.subscribe({ topic, subscription: "s", type: "key-shared", ...overrides });
   const warnings = () => events.flatMap((event) => (event.type === "warning" ? [event.code] : []));
   return { danube, events, subscribe, warnings };
 }
-
-describe("broker support for key-shared subscriptions", () => {
-  const transports = ["socket", "node"] as const;
-
-  test.each(transports)("rejects a key-shared subscription on older brokers (%s)", async (transport) => {
-    const { subscribe } = client(await start({ generation: "0.7" }), { transport });
-    await expect(subscribe()).rejects.toMatchObject({
-      code: "UNSUPPORTED",
-      message: expect.stringMatching(/requires Danube 0\.12 or later\); set "type" to exclusive/),
-    });
-  });
-
-  // The broker would accept the consumer and distribute messages regardless of their keys.
-  test.each(transports)("does not fall back to shared mode on older brokers (%s)", async (transport) => {
-    const { subscribe } = client(await start({ generation: "0.7" }), { transport });
-    await subscribe({ type: "shared" });
-    await expect(subscribe()).rejects.toMatchObject({ code: "UNSUPPORTED" });
-  });
-
-  test.each(transports)("delivers messages if the broker supports key-shared mode (%s)", async (transport) => {
-    const broker = await start();
-    const { subscribe } = client(broker, { transport });
-    const subscription = await subscribe();
-    await broker.publish(topic, "x");
-    expect((await subscription.run(() => {}, { limit: 1 })).handled).toBe(1);
-  });
-});
 
 test("keeps consuming when a topic moves between brokers repeatedly", async () => {
   const broker = await start({ brokers: 2 });
@@ -97,17 +70,15 @@ describe("a key-shared consumer that stops", () => {
     }
     await expect.poll(() => first.status().received).toBeGreaterThan(3);
     resume();
-    expect(await run).toMatchObject({ reason: "stopped", failed: 0 });
+    expect(await run).toEqual({ reason: "stopped", handled: 1, failed: 0 });
     await departing.danube.close();
     await expect.poll(() => new Set(handled).size).toBe(texts.length);
     second.stop();
     await others;
-    // One handled message may be redelivered.
-    expect(handled.length).toBeLessThanOrEqual(texts.length + 1);
-    expect(departing.warnings()).not.toContain("MESSAGES_MISSED");
+    expect([handled.length, departing.warnings()]).toEqual([texts.length, []]);
   });
 
-  test("emits MESSAGES_MISSED when a key-shared consumer closes with unhandled messages", async () => {
+  test("leaves its unhandled messages to its successor", async () => {
     const broker = await start();
     const { subscribe, warnings } = client(broker);
     const subscription = await subscribe();
@@ -117,6 +88,8 @@ describe("a key-shared consumer that stops", () => {
     await expect.poll(() => subscription.status().received).toBe(5);
     await subscription.run(() => {}, { limit: 2 });
     await subscription.close();
-    expect(warnings()).toContain("MESSAGES_MISSED");
+    const received: string[] = [];
+    await (await subscribe()).run(({ text }) => received.push(text()), { limit: 3 });
+    expect([received, warnings()]).toEqual([["2", "3", "4"], []]);
   });
 });
