@@ -9,11 +9,21 @@ export function taskId(task: unknown): string {
   return /^\s*\+?\d+\s*$/.test(task) ? `task:${task}` : task;
 }
 
-/** Returns the attributes of a message, including those that carry `ttlMs`, `task` and `parent`. */
+/**
+ * Returns the attributes of a message, including those that carry `ttlMs`, `task` and `parent`.
+ *
+ * @param defaultTtlMs Applies if neither `ttlMs` nor the attributes give the message a deadline.
+ */
 export function withTaskAttributes(
   userAttributes: SendOptions["attributes"],
-  { ttlMs, task, parent }: SendOptions,
+  options: SendOptions,
+  defaultTtlMs?: number,
 ): SendOptions["attributes"] {
+  const {
+    ttlMs = userAttributes?.[attribute.deadline] === undefined ? defaultTtlMs : undefined,
+    task,
+    parent,
+  } = options;
   if (ttlMs === undefined && task === undefined && parent === undefined) {
     return userAttributes;
   }

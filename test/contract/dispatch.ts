@@ -1,27 +1,8 @@
-import { type ReliableDispatch, type ReliableOptions, reliable } from "@danube-messaging/client";
+import { reliable } from "@danube-messaging/client";
 import { rotationFromZero } from "../support/predictable-sends.ts";
 import { codeOf, equal, ok } from "./assert.ts";
-import type { Case, CaseContext } from "./fixture.ts";
+import type { Case } from "./fixture.ts";
 import { recordWarnings, textsOf } from "./support.ts";
-
-const options: ReliableOptions[] = [
-  { segmentSizeMb: 5, retention: "until-expired", retentionSeconds: 3_600 },
-  { segmentSizeMb: 5, retention: "until-expired", retentionSeconds: 3_600 },
-  { retentionSeconds: 60 },
-];
-
-/** Creates a producer for each dispatch setting, and returns the client's warning codes. */
-async function warningsOf(
-  { connect, topic }: CaseContext,
-  dispatches: (ReliableDispatch | "reliable")[],
-): Promise<string[]> {
-  const warnings: string[] = [];
-  const danube = connect({ onEvent: recordWarnings(warnings) });
-  for (const [i, dispatch] of dispatches.entries()) {
-    await danube.createProducer({ topic: topic(), name: `producer ${i}`, dispatch });
-  }
-  return warnings;
-}
 
 /** Reliable and non-reliable topics. */
 export const dispatchCases: Case[] = [
@@ -128,10 +109,18 @@ export const dispatchCases: Case[] = [
     },
   },
   {
-    name: "warns with RETENTION_IGNORED if the broker ignores the retention options",
-    async run(context) {
-      equal(await warningsOf(context, options.map(reliable)), ["RETENTION_IGNORED"]);
-      equal(await warningsOf(context, [reliable(), "reliable", reliable({})]), []);
+    name: "a retention gives messages a deadline, without a warning",
+    async run({ connect, topic, read }) {
+      const warnings: string[] = [];
+      const danube = connect({ onEvent: recordWarnings(warnings) });
+      const dispatch = reliable({ segmentSizeMb: 5, retention: "until-expired", retentionSeconds: 3_600 });
+      const { send } = await danube.createProducer({ topic: topic(), dispatch });
+      const reader = await read(topic());
+      await send("Hello Danube");
+      const [message] = await reader.take(1);
+      const remainingMs = Number(message?.attributes["x-danube-deadline-ms"]) - Date.now();
+      ok(remainingMs > 3_500_000 && remainingMs <= 3_600_000, "a deadline in an hour");
+      equal(warnings, []);
     },
   },
 ];

@@ -1,33 +1,33 @@
 import { checkInteger, checkOneOf, checkOptions } from "../../lib/check.ts";
-import { defaultRetention } from "./retention.ts";
 
-/**
- * Whether the broker stores unacknowledged messages. Danube 0.17 and earlier keep a backlog of only 256 per subscription
- * and partition. See `ProducerOptions.dispatch`.
- */
+/** Whether the broker stores unacknowledged messages. See `ProducerOptions.dispatch`. */
 export type Dispatch = "reliable" | "non-reliable";
 
 /** What a consumer knows about the dispatch of its topic. */
 export type DispatchState = Dispatch | "unknown";
 
-/** Options for {@link reliable}. They configure the retention of a reliable topic on Danube 0.4 and earlier. */
+/** Options for {@link reliable}. */
 export interface ReliableOptions {
-  /** Size of a log segment, in MiB. The broker deletes old messages one segment at a time. Default: 20. */
+  /**
+   * Size of a log segment, in MiB. It is accepted as in Danube's producer examples, but brokers now set the size for the
+   * whole cluster. Default: 20.
+   */
   segmentSizeMb?: number | undefined;
   /**
-   * Determines when the broker can delete a log segment:
+   * How long the producer's messages wait for a subscription:
    *
-   * - `"until-acknowledged"`: after every subscription has acknowledged its messages. Unread messages do not expire.
-   * - `"until-expired"`: after `retentionSeconds` have passed.
+   * - `"until-acknowledged"`: unread messages do not expire.
+   * - `"until-expired"`: each message has a time to live of `retentionSeconds`, unless `send` gives it another one.
+   *   Subscriptions skip it after that, even if it is unread.
    *
    * Default: `"until-acknowledged"`.
    */
   retention?: "until-acknowledged" | "until-expired" | undefined;
-  /** Retention period of a log segment, in seconds. Default: 86,400. */
+  /** The time to live of `"until-expired"`, in seconds. Default: 86,400. */
   retentionSeconds?: number | undefined;
 }
 
-/** Reliable dispatch with retention settings for Danube 0.4 and earlier. Returned by {@link reliable}. */
+/** Reliable dispatch with retention settings. Returned by {@link reliable}. */
 export interface ReliableDispatch {
   /** Always `"reliable"`. */
   readonly type: "reliable";
@@ -42,10 +42,8 @@ export interface ReliableDispatch {
 const optionNames = ["segmentSizeMb", "retention", "retentionSeconds"] as const satisfies (keyof ReliableOptions)[];
 
 /**
- * Configures reliable dispatch with retention settings. The settings apply only to Danube 0.4 and earlier.
- *
- * Later versions ignore the settings and use `storage.local_retention` from the broker configuration. On those
- * versions, the client emits the `RETENTION_IGNORED` warning. The topic is still reliable.
+ * Configures reliable dispatch with a retention. It applies to the messages of this producer, not to the topic, and
+ * does not free any storage.
  *
  * @throws `TypeError` if an option is invalid.
  *
@@ -56,16 +54,19 @@ const optionNames = ["segmentSizeMb", "retention", "retentionSeconds"] as const 
  */
 export function reliable(options: ReliableOptions = {}): ReliableDispatch {
   checkOptions("the options of reliable()", options, optionNames);
-  const {
-    segmentSizeMb = defaultRetention.segmentSizeMb,
-    retention = defaultRetention.retention,
-    retentionSeconds = defaultRetention.retentionSeconds,
-  } = options;
+  const { segmentSizeMb = 20, retention = "until-acknowledged", retentionSeconds = 86_400 } = options;
   checkInteger("segmentSizeMb", segmentSizeMb, 1);
   checkOneOf("retention", retention, ["until-acknowledged", "until-expired"]);
   checkInteger("retentionSeconds", retentionSeconds, 1);
-  const hasOptions = Object.values(options).some((value) => value !== undefined);
-  return hasOptions ? { type: "reliable", segmentSizeMb, retention, retentionSeconds } : defaultRetention;
+  return { type: "reliable", segmentSizeMb, retention, retentionSeconds };
+}
+
+/** Returns the time to live that a retention gives messages. Validates it, because it may not come from `reliable`. */
+export function ttlOfRetention(dispatch: ReliableDispatch): number | undefined {
+  checkOptions('"dispatch"', dispatch, ["type", ...optionNames]);
+  const { type: _, ...options } = dispatch;
+  const { retention, retentionSeconds } = reliable(options);
+  return retention === "until-expired" ? 1_000 * retentionSeconds : undefined;
 }
 
 /** Validates the string form of the `dispatch` option of `createProducer`. Throws `TypeError`. */
@@ -74,8 +75,7 @@ export function checkDispatch(dispatch: unknown): asserts dispatch is Dispatch {
 }
 
 /**
- * The purpose of a new topic. The broker chooses the topic's settings based on this value. Requires Danube 0.17 or
- * later.
+ * The purpose of a new topic. The broker chooses the topic's settings based on this value.
  *
  * - `"realtime"`: a non-reliable topic.
  * - `"event_stream"`: a reliable topic. Messages that fail repeatedly are moved to `{topic}-dlq`.

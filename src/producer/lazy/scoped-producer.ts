@@ -67,7 +67,7 @@ export function createScopedProducer<T>(
   }
 
   function buffer(payload: T, userOptions: SendOptions = {}): Promise<MessageId> {
-    const sendOptions = captureOptions(userOptions);
+    const sendOptions = captureOptions(userOptions, options.defaultTtlMs);
     const captured = capture(payload);
     const { signal, timeoutMs = sendTimeoutMs } = sendOptions;
     if (signal?.aborted) {
@@ -167,10 +167,10 @@ async function waitForBoth(first: Promise<void>, second: Promise<void>): Promise
 }
 
 /** Validates the options of `send`, and fixes their values: the caller may reuse the objects, and a TTL starts now. */
-function captureOptions(options: SendOptions): SendOptions {
+function captureOptions(options: SendOptions, defaultTtlMs: number | undefined): SendOptions {
   checkSendOptions(options);
   const { key, deduplicationId, timeoutMs, signal } = options;
-  const attributes = withTaskAttributes(resolveAttributes(options), options);
+  const attributes = withTaskAttributes(resolveAttributes(options), options, defaultTtlMs);
   return {
     key,
     deduplicationId,

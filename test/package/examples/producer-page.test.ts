@@ -1,5 +1,4 @@
-// Runs the programs in examples/producer-page on each runtime, against embedded brokers that emulate Danube 0.4 and
-// the default version. Checks their output and the messages that the broker received.
+// Runs the programs in examples/producer-page on each runtime. Checks their output and what the broker received.
 import { deepStrictEqual } from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
@@ -7,23 +6,14 @@ import { inject, test } from "vitest";
 import type { RunResult } from "../../../scripts/run.ts";
 import { runOn } from "../../../scripts/runtimes.ts";
 import { connect } from "../../../src/entries/main.ts";
-import {
-  type AcceptedMessage,
-  type EmbeddedBroker,
-  startBroker,
-  type TopicRetention,
-} from "../../../src/entries/testing.ts";
+import { type AcceptedMessage, type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { withoutGeneratedId } from "../../support/predictable-sends.ts";
 
 const folder = "examples/producer-page";
 /** The documentation page that the examples follow uses one topic name throughout. */
 const topic = "/default/topic_test";
 
-/** The version that the documentation page was written for, and the embedded broker's default. */
-const brokersOf = { "0.4": { generation: "0.4" }, today: {} } as const;
-type Time = keyof typeof brokersOf;
-
-type Warning = "ACCESS_NOT_ENFORCED" | "RETENTION_IGNORED" | "SUBSCRIPTION_MISSING";
+type Warning = "ACCESS_NOT_ENFORCED" | "SUBSCRIPTION_MISSING";
 
 interface Message {
   text: string;
@@ -34,11 +24,11 @@ interface Message {
 /** The expected result of an example on every runtime. */
 interface Example {
   prints: string[];
-  warnings?: Partial<Record<Time, Warning[]>>;
-  /** The subject; on 0.4 the name of the topic's schema. */
+  warnings?: Warning[];
+  /** The subject. */
   schema: string;
-  /** The retention settings of a reliable topic on 0.4. */
-  retention?: TopicRetention;
+  /** The time to live of the messages. Only the reliable examples have one. */
+  ttlSeconds?: number;
   /** The messages of the topic, or of each partition. */
   messages: Record<string, Message[]>;
   /** The name and access mode of each producer, by topic. */
@@ -61,14 +51,8 @@ const partitioned = (messagesFor: (partition: number, producer: string) => Messa
     Object.fromEntries(partitions.map((i) => [`${topic}-part-${i}`, value(i, `producer_test-${i}`)]));
   return { messages: perPartition(messagesFor), producers: perPartition((_, producer) => [`${producer} shared`]) };
 };
-const withRetention = (segmentSizeMb: number) => ({
-  retention: { segmentSizeMb, retention: "until-expired", retentionSeconds: 3_600 } as const,
-  // The examples create no subscriptions.
-  warnings: {
-    "0.4": ["SUBSCRIPTION_MISSING"],
-    today: ["RETENTION_IGNORED", "SUBSCRIPTION_MISSING"],
-  } satisfies Example["warnings"],
-});
+// The examples create no subscriptions.
+const withRetention = { ttlSeconds: 3_600, warnings: ["SUBSCRIPTION_MISSING"] } satisfies Partial<Example>;
 
 const examples: Record<string, ExampleSpec> = {
   simple: {
@@ -96,13 +80,13 @@ const examples: Record<string, ExampleSpec> = {
   reliable: {
     prints: ["sent message 1, reliable"],
     schema: "my_schema",
-    ...withRetention(5),
+    ...withRetention,
     ...unpartitioned([hello()]),
   },
   "reliable-numbered": {
     prints: numbers.map((i) => `sent "Hello Danube ${i}" as message ${i + 1}, reliable`),
     schema: "test_schema",
-    ...withRetention(10),
+    ...withRetention,
     ...unpartitioned(numbers.map((i) => hello(`Hello Danube ${i}`))),
   },
   attributes: {
@@ -112,7 +96,7 @@ const examples: Record<string, ExampleSpec> = {
   },
   access: {
     prints: ["shared: both have sent", "exclusive: another producer was rejected, EXCLUSIVE_PRODUCER"],
-    warnings: { "0.4": ["ACCESS_NOT_ENFORCED"], today: ["ACCESS_NOT_ENFORCED"] },
+    warnings: ["ACCESS_NOT_ENFORCED"],
     schema: "my_schema",
     messages: {
       [topic]: [hello("Hello from the first", "producer_1"), hello("Hello from the second", "producer_2"), hello()],
@@ -138,18 +122,16 @@ test("every example has a test and is listed in the README", () => {
   );
 });
 
-for (const time of Object.keys(brokersOf) as Time[]) {
-  for (const [name, example] of Object.entries(examples)) {
-    test(`${name}.ts publishes the expected messages (broker version: ${time})`, () => check(time, name, example));
-  }
+for (const [name, example] of Object.entries(examples)) {
+  test(`${name}.ts publishes the expected messages`, () => check(name, example));
 }
 
-async function check(time: Time, name: string, spec: ExampleSpec): Promise<void> {
-  await using broker = await startBroker(brokersOf[time]);
+async function check(name: string, spec: ExampleSpec): Promise<void> {
+  await using broker = await startBroker();
   const url = broker.urls[0] as string;
   const finished = await runOn(runtime, [`${folder}/${name}.ts`], { env: { DANUBE_URL: url }, timeoutMs: 20_000 });
   const example = typeof spec === "function" ? spec(Number(/partition (\d)/.exec(finished.output)?.[1])) : spec;
-  deepStrictEqual({ ...parseOutput(finished), ...(await arrived(broker, time)) }, expected(example, time));
+  deepStrictEqual({ ...parseOutput(finished), ...(await arrived(broker)) }, expected(example));
 }
 
 function parseOutput({ code, output }: RunResult) {
@@ -165,7 +147,6 @@ function parseOutput({ code, output }: RunResult) {
 
 /** Warnings are matched by message, because that is what users see. */
 const texts: readonly (readonly [Warning, RegExp])[] = [
-  ["RETENTION_IGNORED", /ignores the options of reliable\(\)/],
   ["ACCESS_NOT_ENFORCED", /do not enforce exclusive access/],
   ["SUBSCRIPTION_MISSING", /new topic \S+ has no known subscriptions/],
 ];
@@ -175,12 +156,12 @@ function warningOf(line: string): string {
 }
 
 /** Returns the broker's state, and the topic's schema as another client sees it. */
-async function arrived(broker: EmbeddedBroker, time: Time) {
+async function arrived(broker: EmbeddedBroker) {
   const danube = connect({ brokers: broker.urls, onEvent: () => {} });
   try {
     // Partitions are created in any order.
     const topics = broker.topics().sort((a, b) => (a.topic < b.topic ? -1 : 1));
-    const registry = time === "0.4" ? [] : await danube.schemas.subjects();
+    const registry = await danube.schemas.subjects();
     const schemaTagOf = ({ schemaId, schemaVersion }: AcceptedMessage) =>
       schemaId === undefined
         ? undefined
@@ -188,13 +169,15 @@ async function arrived(broker: EmbeddedBroker, time: Time) {
     return {
       registry: registry.map(({ subject, type, latestVersion }) => ({ subject, type, latestVersion })),
       schema: await danube.schemas.ofTopic(topic).catch(String),
-      topics: topics.map(({ topic, dispatch, schema, retention, producers }) => ({
+      topics: topics.map(({ topic, dispatch, producers }) => ({
         topic,
-        ...{ dispatch, schema, retention },
+        dispatch,
         producers: producers.map(({ name, access }) => `${name} ${access}`),
         messages: broker.messages(topic).map((message) => {
-          const { text, attributes, producer } = message;
-          return { text, attributes: withoutGeneratedId(attributes), producer, mark: schemaTagOf(message) };
+          const { text, producer, publishTime } = message;
+          const { "x-danube-deadline-ms": deadline, ...attributes } = withoutGeneratedId(message.attributes);
+          const ttlSeconds = deadline && Math.round((Number(deadline) - Number(publishTime)) / 1_000);
+          return { text, attributes, producer, ttlSeconds, mark: schemaTagOf(message) };
         }),
       })),
     };
@@ -203,21 +186,18 @@ async function arrived(broker: EmbeddedBroker, time: Time) {
   }
 }
 
-function expected({ prints, warnings, schema, retention, messages, producers }: Example, time: Time) {
-  const isOld = time === "0.4";
+function expected({ prints, warnings, schema, ttlSeconds, messages, producers }: Example) {
   return {
     code: 0,
     prints,
-    warnings: warnings?.[time] ?? [],
-    registry: isOld ? [] : [{ subject: schema, type: "string", latestVersion: 1 }],
+    warnings: warnings ?? [],
+    registry: [{ subject: schema, type: "string", latestVersion: 1 }],
     schema: { subject: schema, type: "string", definition: "" },
     topics: Object.keys(messages).map((topic) => ({
       topic,
-      dispatch: retention ? "reliable" : "non-reliable",
-      schema: isOld ? { name: schema, type: "string", definition: "" } : undefined,
-      retention: isOld ? retention : undefined,
+      dispatch: ttlSeconds ? "reliable" : "non-reliable",
       producers: producers[topic],
-      messages: messages[topic]?.map((message) => ({ ...message, mark: isOld ? undefined : `version 1 of ${schema}` })),
+      messages: messages[topic]?.map((message) => ({ ...message, ttlSeconds, mark: `version 1 of ${schema}` })),
     })),
   };
 }

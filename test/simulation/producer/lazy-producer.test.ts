@@ -416,7 +416,7 @@ scenario("close() waits for the first send, even if telemetry lists the client's
 
 scenario("applies inherited options, as createProducer does", async (sim) => {
   const { app, cluster, danube } = await setUp(sim);
-  const options = Object.assign(Object.create({ dispatch: "reliable", partitions: 2, retention: 1 }), { topic });
+  const options = Object.assign(Object.create({ dispatch: "reliable", partitions: 2, defaultTtlMs: 1 }), { topic });
   await app.modules.lazyProducer(danube, options).send("a");
   expect(cluster.topics().map(({ dispatch }) => dispatch)).toEqual(["reliable", "reliable"]);
 });

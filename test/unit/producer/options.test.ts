@@ -66,7 +66,7 @@ describe("resolveProducerOptions", () => {
       grow: false,
       route: expect.any(Function),
       dispatch: undefined,
-      retention: undefined,
+      defaultTtlMs: undefined,
       access: "shared",
       order: "partition",
       resend: "always",
@@ -106,12 +106,18 @@ describe("resolveProducerOptions", () => {
     expect(resolveProducerOptions(Object.freeze({ ...options }), defaults)).toEqual(options);
   });
 
-  test("converts the result of reliable() to dispatch and retention options", () => {
-    const dispatch = reliable({ segmentSizeMb: 5 });
-    expect(resolveProducerOptions({ topic, dispatch }, defaults)).toMatchObject({
-      dispatch: "reliable",
-      retention: { segmentSizeMb: 5, retention: "until-acknowledged", retentionSeconds: 86_400 },
-    });
+  test.each([
+    [{ segmentSizeMb: 5, retentionSeconds: 60 }, undefined],
+    [{ retention: "until-expired" }, 86_400_000],
+    [{ retention: "until-expired", retentionSeconds: 60 }, 60_000],
+  ] as const)("reliable(%j) gives messages a time to live of %s ms", (options, defaultTtlMs) => {
+    const resolved = resolveProducerOptions({ topic, dispatch: reliable(options) }, defaults);
+    expect([resolved.dispatch, resolved.defaultTtlMs]).toEqual(["reliable", defaultTtlMs]);
+  });
+
+  test("validates a retention that does not come from reliable()", () => {
+    const dispatch = { ...reliable({ retention: "until-expired" }), retentionSeconds: 0 };
+    expect(() => resolveProducerOptions({ topic, dispatch }, defaults)).toThrow('"retentionSeconds" must');
   });
 });
 
