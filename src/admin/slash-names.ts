@@ -1,15 +1,10 @@
 import { isSingleConsumer, type SubscriptionType } from "../wire/subscription-type.ts";
-import type { Admin, AdminSubscriptions } from "./admin.ts";
+import type { Admin } from "./admin.ts";
+import type { InternalSubscriptions } from "./subscriptions.ts";
 
 // Brokers truncate a listed subscription name at its first slash. Such a name is found only through its failure policy,
 // which retains no messages by itself. The first consumer also stores its type, but exclusive reads like no type at all.
 // A failover subscription is exclusive on the broker.
-
-/** The `subscriptions` of an admin client, with the query that only this module needs. */
-export interface InternalSubscriptions extends AdminSubscriptions {
-  /** Queries whether a consumer has stored a subscription type other than exclusive. */
-  hasStoredType(topic: string, subscription: string): Promise<boolean>;
-}
 
 export const slashAdvice =
   "brokers do not distinguish an exclusive or failover subscription with a slash in its name from its failure policy, which retains no messages; start its consumer before the producers, or use a name without a slash";
@@ -21,7 +16,7 @@ export async function confirmSlashName(
   subscription: string,
   type: SubscriptionType = "shared",
 ): Promise<boolean | undefined> {
-  if (await (admin.subscriptions as InternalSubscriptions).hasStoredType(topic, subscription)) {
+  if (await (admin.subscriptions as InternalSubscriptions).isEstablished(topic, subscription)) {
     return true;
   }
   return isSingleConsumer(type) ? undefined : false;

@@ -108,7 +108,7 @@ export const topic: WithSummary<Command> = {
   ...defineCommand({
     name: "schema topic",
     arguments: ["TOPIC"],
-    description: `Print the schema of a topic: the latest version of its subject or, before Danube 0.6, the schema stored with the topic.
+    description: `Print the schema of a topic: the latest version of its subject.
 Use \`danube-js schema policy\` to see how the broker handles messages without that schema.
 
 ${outputHelp}`,
