@@ -107,7 +107,7 @@ export interface Danube {
    * health check succeeds.
    *
    * If all checks fail, rejects with a code such as `UNAVAILABLE`, `PROTOCOL` or `UNAUTHENTICATED`. The error message
-   * lists the failure of each broker.
+   * lists the failure of each broker. Rejects with `UNSUPPORTED` if the broker that responds is too old for this client.
    *
    * @example
    * ```ts

@@ -1,6 +1,7 @@
 import { createEventLog, type EventLog } from "../events.ts";
 import type { TokenState } from "./auth/credentials.ts";
 import type { LastResponses } from "./connections/last-response.ts";
+import type { CheckedBrokers } from "./connections/old-brokers.ts";
 import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
@@ -14,6 +15,7 @@ import { type CreationState, createCreationState } from "./topics/topic-creation
 export interface ClientState {
   readonly events: EventLog;
   readonly lastResponses: LastResponses;
+  readonly checkedBrokers: CheckedBrokers;
   readonly seeds: Seeds;
   readonly addressing: AddressResolver;
   readonly tokenState: TokenState;
@@ -27,6 +29,7 @@ export function createClientState(options: ClusterOptions): ClientState {
   return {
     events: createEventLog(onEvent),
     lastResponses,
+    checkedBrokers: new Map(),
     seeds: createSeeds(seeds, lastResponses),
     addressing: createAddressResolver(options),
     tokenState: { cached: undefined, recent: [] },

@@ -8,10 +8,12 @@ import { stored } from "../support/stored.ts";
 type StoredCache = { brokers: string[]; producers: ProducerOptions[]; entries: Record<string, string> };
 const unmarked = stored<StoredCache>("cache/producers.json");
 const marked = stored<StoredCache>("cache/lost-producers.json");
+/** These entries do not say that their brokers are supported. */
+const brokerChecks = ["CloseConsumer", "HealthCheck"];
 
-/** Creates a producer from its stored entry, and checks that this takes no call. */
-async function resume({ brokers, entries }: StoredCache, options: ProducerOptions) {
-  const { broker, client } = await createFixture({ generation: "0.15" });
+/** Creates a producer from its stored entry, and checks that this takes only the check of its brokers. */
+async function resume({ brokers, entries }: StoredCache, options: ProducerOptions, checks = brokerChecks) {
+  const { broker, client } = await createFixture();
   const calls: { name: string; message: unknown }[] = [];
   const record: Interceptor = (next) => (request) => {
     calls.push({ name: request.method.name, message: request.message });
@@ -27,7 +29,7 @@ async function resume({ brokers, entries }: StoredCache, options: ProducerOption
   const danube = client({ brokers, transport, cache: cacheIn({ get: (key) => entries[key], put() {} }) });
 
   const producer = await danube.createProducer(options);
-  expect(calls).toEqual([]);
+  expect(new Set(calls.splice(0).map(({ name }) => name))).toEqual(new Set(checks));
   expect(producer).toMatchObject({ partitions: options.partitions ?? 0, dispatch: options.dispatch ?? "non-reliable" });
 
   const [, entry = ""] = Object.entries(entries).find(([key]) => key.endsWith(options.topic)) ?? [];
@@ -39,7 +41,7 @@ async function resume({ brokers, entries }: StoredCache, options: ProducerOption
 }
 
 test.each(unmarked.producers)(
-  "creates a producer of $topic from its stored cache entry without a call",
+  "creates a producer of $topic from its stored cache entry without a lookup",
   async (options) => {
     const { producer, calls, storedSend } = await resume(unmarked, options);
     // This broker does not know the stored producer ID, so the client recreates the producer after the first attempt.

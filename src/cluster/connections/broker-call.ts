@@ -29,6 +29,8 @@ export interface BrokerCallRequest<A> {
   readonly timeoutMs: number;
   /** The path of the method. Sends omit it and always count as routed, because their producer was created. */
   readonly path?: string;
+  /** Whether a proxy may reject or ignore the call. Its failure then says nothing about the connection. */
+  readonly isOptional?: boolean | undefined;
   /** Leases a connection. Default: the target's current connection. */
   lease?(pool: ConnectionPool): Lease;
   /** Sends the request, and reports the result to `call`. */
@@ -215,9 +217,13 @@ export class BrokerCall<A> implements Cancelable {
   /** Releases the lease and reports the call's failure to the connection. */
   #end(reason: unknown): void {
     const lease = this.#lease;
-    const { timeoutMs } = this.#request;
+    const { timeoutMs, isOptional } = this.#request;
     this.#lease = undefined;
-    lease?.release(reason, { timeoutMs, responsesBefore: this.#responsesBefore, startedAt: this.#startedAt });
+    lease?.release(isOptional ? undefined : reason, {
+      timeoutMs,
+      responsesBefore: this.#responsesBefore,
+      startedAt: this.#startedAt,
+    });
   }
 
   #fail(reason: unknown): void {

@@ -1,5 +1,5 @@
 import { HealthCheckRequest_ClientType as ClientType, healthCheck } from "../../../gen/danube/danube_api_wire.ts";
-import { DanubeError } from "../../errors.ts";
+import { DanubeError, isDanubeError } from "../../errors.ts";
 import { hedge } from "../../lib/hedge.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import type { BrokerClient } from "../connections/broker-client.ts";
@@ -25,8 +25,11 @@ export async function waitForAnySeed(
   const { signal } = limit;
   const check = (url: string) => brokers.unary(directTarget(url), healthCheck, request, { timeoutMs, signal });
   try {
-    await hedge(seeds, check, { hedgeDelayMs, isFinal: () => false });
+    await hedge(seeds, check, { hedgeDelayMs, isFinal: isUnsupported });
   } catch (reason) {
+    if (isUnsupported(reason)) {
+      throw reason;
+    }
     const errors = (reason as AggregateError).errors.map(
       (failure) => classify("HealthCheck", failure, "the client").error,
     );
@@ -41,4 +44,9 @@ export async function waitForAnySeed(
     // Cancel the calls that are still in flight.
     limit.end();
   }
+}
+
+/** Lookups do not pass over a seed that the client rejects, so neither does this check. */
+function isUnsupported(reason: unknown): boolean {
+  return isDanubeError(reason) && reason.code === "UNSUPPORTED";
 }

@@ -1,4 +1,5 @@
 import type { ClientState } from "../../cluster/client-state.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
 import type { ClusterOptions } from "../../cluster/options.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import type { TopicProducerState } from "../setup/registration.ts";
@@ -17,6 +18,7 @@ export const partitionCountTtlMs = 60_000;
 export interface ProducerStateStore {
   /** Returns the state stored for these options, if any. Rejects only if `signal` aborts. */
   load(
+    cluster: Cluster,
     options: ResolvedProducerOptions,
     signal: AbortSignal,
   ): Promise<TopicProducersState | undefined> | TopicProducersState | undefined;
