@@ -5,19 +5,13 @@ import type { Cluster } from "../../src/cluster/cluster.ts";
 import type { Target } from "../../src/cluster/connections/connection-pool.ts";
 import { RetryWatches } from "../../src/cluster/errors/retry-watches.ts";
 import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
-import { NewTopics } from "../../src/cluster/routing/new-topics.ts";
 import { createOwnership, type Owner } from "../../src/cluster/routing/ownership.ts";
 import { createSeeds } from "../../src/cluster/routing/seed-selector.ts";
-import { createTopicWaits } from "../../src/cluster/routing/topic-waits.ts";
 import { createTopicCreations } from "../../src/cluster/topics/topic-creations.ts";
 import { createEventLog, type DanubeEvent } from "../../src/events.ts";
-import { createMultiVersionProtocol } from "../../src/protocol/detecting-protocol.ts";
-import type { Protocol } from "../../src/protocol/protocol.ts";
-import { CallFailure } from "../../src/transport/call-failure.ts";
+import type { CallFailure } from "../../src/transport/call-failure.ts";
 import { builtInFetch } from "../../src/transport/fetch/transport.ts";
 import { nodeTransports } from "../../src/transport/tables/node.ts";
-import * as Code from "../../src/wire/code.ts";
-import type { Generation } from "../../src/wire/generation.ts";
 import { type ArrivedCall, brokerClient, respondingTransports } from "./scripted-brokers.ts";
 
 /** Handles a call, given its request and the broker URL. */
@@ -31,7 +25,7 @@ export interface ScriptedCluster {
   readonly handlers: Record<string, Handler>;
   /** The result of topic lookups. */
   readonly placement: { url: string; assigned: boolean; failure: CallFailure | undefined };
-  /** All calls in order, except the once-a-minute probe for ExtendVisibility support. */
+  /** All calls in order, except the check for an old broker. */
   readonly calls: { method: string; request: Record<string, unknown>; target: Target; timeoutMs: number }[];
   /** The number of calls of a method. */
   count(method: string): number;
@@ -59,7 +53,6 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
   };
   // Nothing is swept, unless a test does it.
   const sweeper = { add() {}, close() {} };
-  const newTopics = new NewTopics();
   const cluster: Cluster = {
     seeds: createSeeds(["http://a:1"]),
     tokenOutage: () => undefined,
@@ -70,10 +63,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
     queryLayout: async () => ({ kind: "none" }),
-    topicCreations: createTopicCreations(newTopics),
-    newTopics,
-    settleAndCheckOwners: (topic) => newTopics.markSettled(topic),
-    waits: createTopicWaits(),
+    topicCreations: createTopicCreations(),
     brokers,
     events: log,
     retries: new RetryWatches(),
@@ -86,12 +76,6 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
   return { ...script, cluster, events };
 }
 
-/** The real protocol, over the calls of a fake cluster. */
-export function protocolOf(cluster: Cluster, pinnedVersion?: Generation): Protocol {
-  const { brokers, events, attemptTimeoutMs } = cluster;
-  return createMultiVersionProtocol({ brokers, events, fixedGeneration: pinnedVersion, attemptTimeoutMs });
-}
-
 function scriptOf(handlers: Record<string, Handler>) {
   const calls: ScriptedCluster["calls"] = [];
   const placement: ScriptedCluster["placement"] = { url: "http://a:1", assigned: true, failure: undefined };
@@ -100,15 +84,12 @@ function scriptOf(handlers: Record<string, Handler>) {
     createProducer: () => ({ producerId: ++producers }),
     sendMessage: () => ({}),
     healthCheck: () => ({ status: 0 }),
-    extendVisibility() {
-      throw new CallFailure("status", "", { status: Code.Unimplemented });
-    },
     ...handlers,
   };
   const handleRequest = ({ url, method, request, header, timeoutMs }: ArrivedCall) => {
     const name = `${method.charAt(0).toLowerCase()}${method.slice(1)}`;
     const target = { url, behindProxy: header.get("x-danube-broker-url") ?? undefined };
-    if (name !== "extendVisibility") {
+    if (name !== "closeConsumer" || (request as { consumerId: bigint }).consumerId !== 0n) {
       calls.push({ method: name, request: request as Record<string, unknown>, target, timeoutMs });
     }
     return all[name]?.(request, url);
