@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
 
 const { exports, bin } = JSON.parse(readFileSync("package.json", "utf8"));
-const entries = [...Object.values(exports).flatMap((target) => target.default ?? []), bin.danube];
+const entries = [...Object.values(exports).flatMap((target) => target.default ?? []), ...Object.values(bin)];
 const nameOf = (file) =>
   relative("dist", file)
     .replaceAll("\\", "/")
