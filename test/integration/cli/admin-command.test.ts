@@ -50,24 +50,18 @@ async function subscribedTopic(subscription: string): Promise<string> {
 
 describe("topics", () => {
   test.each([
-    ["0.23", "billing", undefined],
-    ["0.23", "shop/billing", "subscription shop/…"],
-    ["0.15", "billing", "subscription billing"],
-  ] as const)(
-    "topics create reports growth (Danube %s, subscription %s)",
-    async (generation, subscription, missing) => {
-      await using server = await startBroker({ generation });
-      await using client = connect({ brokers: server.urls });
-      const topic = newTopic();
-      await client.createProducer({ topic, partitions: 2, subscriptions: [{ name: subscription }] });
-      const stderr = vi.spyOn(console, "error").mockImplementation(() => {});
-      onTestFinished(() => stderr.mockRestore());
-      const args = [topic, "--reliable", "--admin", server.adminUrl, "--grow", "--partitions"];
-      expect(await outputOf("topics", "create", ...args, "3")).toBe(`${topic}: grew from 2 to 3 partitions`);
-      expect(stderr.mock.calls.flat()).toEqual(missing ? [expect.stringContaining(`could not extend ${missing}`)] : []);
-      expect(await json("topics", "create", ...args, "4")).toEqual({ topic, created: true });
-    },
-  );
+    ["billing", [], undefined],
+    ["shop/billing", ["--grow"], "subscription shop/…"],
+  ])("topics create reports growth (subscription %s)", async (subscription, flags, missing) => {
+    const topic = newTopic();
+    await danube.createProducer({ topic, partitions: 2, subscriptions: [{ name: subscription }] });
+    const stderr = vi.spyOn(console, "error").mockImplementation(() => {});
+    onTestFinished(() => stderr.mockRestore());
+    const args = [topic, "--reliable", ...flags, "--partitions"];
+    expect(await outputOf("topics", "create", ...args, "3")).toBe(`${topic}: grew from 2 to 3 partitions`);
+    expect(stderr.mock.calls.flat()).toEqual(missing ? [expect.stringContaining(`could not extend ${missing}`)] : []);
+    expect(await json("topics", "create", ...args, "4")).toEqual({ topic, created: true });
+  });
 
   test("topics create is idempotent and creates a non-reliable topic by default", async () => {
     const topic = newTopic();
@@ -151,16 +145,12 @@ describe("subscriptions", () => {
     await orders.close();
   });
 
-  test("subscriptions create rejects non-reliable topics, unsupported brokers and a missing --broker flag", async () => {
+  test("subscriptions create rejects non-reliable topics and a missing --broker flag", async () => {
     const [plainTopic, reliable, url] = [newTopic(), newTopic(), broker.urls[0] as string];
     await outputOf("topics", "create", plainTopic, "--non-reliable");
     await outputOf("topics", "create", reliable, "--reliable");
     const rejected = await failure("subscriptions", "create", plainTopic, "billing", "--broker", url);
     expect(rejected).toMatchObject({ code: "DISPATCH_MISMATCH" });
-    const heal = broker.fault({ rpc: "GetSubscriptionFailurePolicy", code: 12 });
-    onTestFinished(heal);
-    const unsupported = await failure("subscriptions", "create", reliable, "billing", "--broker", url);
-    expect(unsupported).toMatchObject({ code: "UNSUPPORTED" });
     expect(await failure("subscriptions", "create", reliable, "billing")).toBeInstanceOf(UsageError);
   });
 
@@ -210,43 +200,27 @@ describe("subscriptions", () => {
     );
   });
 
-  test("subscriptions backlog marks estimates and unknown figures", async () => {
-    await using server = await startBroker({ metrics: true });
-    await using client = connect({ brokers: server.urls });
-    vi.stubEnv("DANUBE_ADMIN_URL", server.adminUrl);
+  test("subscriptions backlog marks estimates", async () => {
     const topic = newTopic();
-    const { send } = await client.createProducer({ topic, subscriptions: [{ name: "audit" }, { name: "billing" }] });
+    const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "audit" }, { name: "billing" }] });
     await outputOf("subscriptions", "seek", topic, "later", "beginning");
     await Promise.all(Array.from({ length: 12 }, () => send("order")));
-    await using billing = await client.subscribe({ topic, subscription: "billing" });
+    await using billing = await danube.subscribe({ topic, subscription: "billing" });
     void billing.run(() => {});
-    await server.acknowledged(topic, "billing");
+    await broker.acknowledged(topic, "billing");
 
-    const counts = { topic, published: 12, delivered: 0 };
     expect(await json("subscriptions", "backlog", topic)).toEqual([
-      { ...counts, subscription: "audit", backlog: 12, estimate: 12 },
-      { ...counts, subscription: "billing", backlog: 0, estimate: 0, delivered: 12 },
-      { ...counts, subscription: "later", backlog: null, estimate: 12 },
+      { topic, subscription: "audit", backlog: 12, estimate: 12 },
+      { topic, subscription: "billing", backlog: 0, estimate: 0 },
+      { topic, subscription: "later", backlog: null, estimate: 12 },
     ]);
-    const table = await outputOf("subscriptions", "backlog", topic, "--metrics", String(server.metricsUrls[0]));
-    expect(table).toMatch(/audit +12 +12 +0\n.*billing +0 +12 +12\n.*later +~12 +12 +0$/);
-  });
-
-  test("subscriptions backlog needs metrics only if they are asked for", async () => {
-    const args = ["subscriptions", "backlog", await subscribedTopic("billing")];
-    expect(await run(args)).toMatchObject({ code: 0, stdout: expect.stringMatching(/billing +0 +\? +\?/) });
-    const url = `http://127.0.0.1:${await refusingPort()}/metrics`;
-    const stderr = expect.stringMatching(`${url}: .*; set --metrics to use another URL`);
-    expect(await run([...args, "--metrics", url])).toMatchObject({ code: 1, stderr });
-    expect(await run([...args, "--metrics", "ftp://host"])).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining("--metrics must"),
-    });
+    const table = await outputOf("subscriptions", "backlog", topic);
+    expect(table).toMatch(/audit +12\n.*billing +0\n.*later +~12$/);
   });
 });
 
 test("prefers flags to environment variables when selecting the cluster", async () => {
-  await using other = await startBroker({ generation: "0.17", namespaces: ["other"] });
+  await using other = await startBroker({ namespaces: ["other"] });
   const [url = ""] = other.urls;
   const unreachableUrl = `http://127.0.0.1:${await refusingPort()}`;
   const listed = async (...args: string[]) =>

@@ -103,7 +103,7 @@ describe("consume exit conditions", () => {
     );
     expect(code).toBe(0);
     expect(stderr).toMatch(
-      /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+ --admin/m,
+      /^danube: cannot delete the temporary subscription: UNAVAILABLE.*\n.* unsubscribe \S+ danube-consume-\w+`/m,
     );
   });
 });

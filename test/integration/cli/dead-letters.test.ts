@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
-import { numberedTexts } from "../../support/collect.ts";
 import { run } from "../../support/command.ts";
 import { createFixture, denied, texts } from "../../support/fixture.ts";
 
@@ -11,7 +10,7 @@ const replayOn = ({ urls, adminUrl }: EmbeddedBroker, ...args: string[]) =>
   run(["dead-letters", "replay", ...args, "-b", urls.join(), "--admin", adminUrl]);
 
 async function withDeadLetters(...subscriptions: string[]) {
-  const { broker, danube } = await createFixture({ generation: "0.15" });
+  const { broker, danube } = await createFixture();
   await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
   const { send } = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
   for (const name of subscriptions) {
@@ -40,7 +39,7 @@ test("names a missing subscription, and keeps its dead letter for --all-subscrip
 }, 60_000);
 
 test("keeps the dead letters of a non-reliable topic without --consumers-running", async () => {
-  const { broker, danube } = await createFixture({ generation: "0.15" });
+  const { broker, danube } = await createFixture();
   const billing = await danube.subscribe({ topic, subscription: "billing", create: { dispatch: "non-reliable" } });
   const { send } = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
   await send("order", { attributes });
@@ -53,20 +52,8 @@ test("keeps the dead letters of a non-reliable topic without --consumers-running
   expect(await texts(billing, 1)).toEqual(["order"]);
 }, 60_000);
 
-test("exits with 1 if the broker has skipped dead letters", async () => {
-  const { broker, danube } = await createFixture({ generation: "0.15", faults: ["lag-is-lost"] });
-  await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
-  const { send } = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
-  await Promise.all(numberedTexts(300).map((text) => send(text, { attributes })));
-  expect(await replayOn(broker, deadLetter)).toEqual({
-    code: 1,
-    stdout: `billing of ${topic}: 266\n266 replayed\n`,
-    stderr: expect.stringContaining(`may have skipped dead letters of ${deadLetter}`),
-  });
-}, 60_000);
-
 test("exits with 1 for a wrong topic, and leaves no subscription on it", async () => {
-  const { broker, danube, admin } = await createFixture({ generation: "0.15" });
+  const { broker, danube, admin } = await createFixture();
   await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
   expect(await replayOn(broker, topic)).toMatchObject({
     code: 1,
@@ -78,7 +65,7 @@ test("exits with 1 for a wrong topic, and leaves no subscription on it", async (
 test.each([true, false])(
   "replays a dead-letter topic that has moved (with the admin API: %s)",
   async (hasAdmin) => {
-    const { broker, danube, admin } = await createFixture({ generation: "0.15", brokers: 2 });
+    const { broker, danube, admin } = await createFixture({ brokers: 2 });
     await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
     const { send } = await danube.createProducer({ topic: deadLetter, subscriptions: [{ name: "dead-letters" }] });
     await send("not a dead letter");

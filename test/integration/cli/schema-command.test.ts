@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Command } from "../../../src/cli/command.ts";
 import { schema as group } from "../../../src/cli/schema.ts";
 import { UsageError } from "../../../src/cli/usage.ts";
-import { connect, type Danube, json, text } from "../../../src/entries/main.ts";
+import { connect, type Danube, json } from "../../../src/entries/main.ts";
 import { type EmbeddedBroker, startBroker } from "../../../src/entries/testing.ts";
 import { run, start } from "../../support/command.ts";
 import { rejection } from "../../support/outcomes.ts";
@@ -169,18 +169,6 @@ describe("topic", () => {
     await danube.createProducer({ topic: "/default/without" });
     expect(await failure(["topic", "/default/without"])).toMatchObject({ code: "SCHEMA_NOT_FOUND" });
     expect(await failure(["topic", "/default/no_such"])).toMatchObject({ code: "TOPIC_NOT_FOUND" });
-  });
-
-  test("prints the topic's schema on Danube 0.4, which has no registry", async () => {
-    await using old = await startBroker({ generation: "0.4", loadMs: 5 });
-    await using client = connect(old.urls[0] as string);
-    await client.createProducer({ topic: "/default/old", schema: text("kept") });
-    const asJson = await run(["schema", "topic", "/default/old", "--json", "--broker", old.urls[0] as string]);
-    expect(JSON.parse(asJson.stdout)).toEqual({ subject: "kept", type: "string", definition: "" });
-    const { code, stderr } = await run(["schema", "subjects", "--broker", old.urls[0] as string]);
-    expect(code).toBe(1);
-    expect(stderr).toContain("UNSUPPORTED");
-    expect(stderr).toContain("require Danube 0.22 or later");
   });
 });
 

@@ -1,13 +1,12 @@
 import { expect, test } from "vitest";
-import type { BrokerGeneration } from "../../../src/entries/testing.ts";
 import { run } from "../../support/command.ts";
 import { createFixture, texts } from "../../support/fixture.ts";
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 
-async function start(generation: BrokerGeneration = "0.23", partitions?: number) {
-  const fixture = await createFixture({ generation });
+async function start(partitions?: number) {
+  const fixture = await createFixture();
   const { send } = await fixture.danube.createProducer({ topic, partitions, dispatch: "reliable", route: () => 0 });
   for (const text of ["a", "b", "c"]) {
     await send(text);
@@ -33,7 +32,7 @@ test.each([
 });
 
 test("subscriptions seek reports each partition, and accepts an offset only for a single one", async () => {
-  const { seek } = await start("0.23", 2);
+  const { seek } = await start(2);
   expect(JSON.parse((await seek(topic, "billing", "next", "--json")).stdout)).toEqual([
     { subscription: "billing", topic: `${topic}-part-0`, offset: 3 },
     { subscription: "billing", topic: `${topic}-part-1`, offset: 0 },
@@ -52,9 +51,4 @@ test("subscriptions seek moves nothing if the position is invalid or a consumer 
     { code: 1, stdout: "", stderr: expect.stringContaining("EXCLUSIVE_CONSUMER") },
   ]);
   expect(broker.calls("SeekSubscription")).toBe(0);
-});
-
-test("subscriptions seek requires Danube 0.17", async () => {
-  const { seek } = await start("0.15");
-  expect(await seek(topic, "billing", "beginning")).toMatchObject({ code: 1, stderr: expect.stringContaining("0.17") });
 });

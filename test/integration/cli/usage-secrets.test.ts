@@ -71,7 +71,8 @@ test.each([
   "produce /default/t --key-from match:(%",
   "broker --port=%",
   "broker --port=0 --faults=%",
-  "broker --port=0 --generation=%",
+  "broker --port=0 --mode=%",
+  "produce /default/t --api-key %",
   "bench --rate=%",
 ])("danube-js %s does not print the secret", { timeout: 30_000 }, async (line) => {
   const { broker } = await createFixture();

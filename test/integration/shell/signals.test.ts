@@ -13,19 +13,6 @@ describe("consume", () => {
     expect(await ended).toMatchObject({ code: 130, stdout: "one\n" });
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
-
-  test("does not suspend on SIGTSTP", async () => {
-    const topic = await newTopic();
-    const { child, ended } = await consuming(topic, "--count", "1");
-    const warned = new Promise((resolve) =>
-      child.stderr.on("data", (text) => /would block/.test(text) && resolve(text)),
-    );
-    const stopping = setInterval(() => child.kill("SIGTSTP"), 200);
-    await warned;
-    clearInterval(stopping);
-    await broker.publish(topic, "one");
-    expect(await ended).toMatchObject({ code: 0, stdout: "one\n" });
-  });
 });
 
 describe("produce on SIGINT", () => {
@@ -113,14 +100,4 @@ test('"schema register" exits on SIGINT while waiting for standard input', async
   child.kill("SIGINT");
   // A shell reports this as exit code 130.
   expect(await ended).toEqual({ code: "SIGINT", stdout: "", stderr: "" });
-});
-
-test("the broker command serves metrics with --metrics-port", async () => {
-  const { child, ended } = start(["broker", "--port", "0", "--metrics-port", "0", "--json"]);
-  let output = "";
-  child.stdout.on("data", (text: string) => (output += text));
-  await expect.poll(() => output, { timeout: 20_000, interval: 5 }).toContain("\n");
-  expect(await (await fetch(JSON.parse(output).metricsUrls[0])).text()).toContain("danube_topic_messages_in_total");
-  child.kill("SIGINT");
-  expect(await ended).toMatchObject({ code: 0, stderr: "" });
 });

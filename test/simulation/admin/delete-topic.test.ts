@@ -7,16 +7,15 @@ import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
-const bug = "deleted-topic-keeps-cursors";
 
 /** Starts a cluster with a topic whose subscription `billing` has consumed six messages. */
 async function start(sim: Simulation, options: BrokerOptions = {}, layout: NewTopicOptions = {}) {
-  const fixture = await setUp(sim, { generation: "0.15", brokers: 3, faults: [bug], ...options });
+  const fixture = await setUp(sim, { brokers: 3, faults: "0.23", ...options });
   const { cluster, danube, app } = fixture;
 
   /** Publishes `count` messages, and returns the number that arrive. */
-  async function consume(count: number, subscription = "billing", beforeClose?: () => unknown): Promise<number> {
-    const consumer = await danube.subscribe({ topic, subscription });
+  async function consume(count: number): Promise<number> {
+    const consumer = await danube.subscribe({ topic, subscription: "billing" });
     let received = 0;
     void consumer.run(() => received++);
     await sim.sleep(100);
@@ -24,7 +23,6 @@ async function start(sim: Simulation, options: BrokerOptions = {}, layout: NewTo
       await cluster.publish(topic, "order");
     }
     await sim.sleep(1_000);
-    await beforeClose?.();
     await consumer.close();
     return received;
   }
@@ -36,49 +34,23 @@ async function start(sim: Simulation, options: BrokerOptions = {}, layout: NewTo
   return { ...fixture, create, consume, deleteWithOtherTool: () => grpc.deleteTopic({ name: topic }) };
 }
 
-describe(bug, () => {
-  scenario("a recreated topic skips messages up to the old cursor", async (sim) => {
-    const { cluster, admin, create, consume, deleteWithOtherTool } = await start(sim);
-    await consume(0, "idle");
-    await deleteWithOtherTool();
-    await create();
-    expect(await admin.subscriptions.list(topic)).toEqual(["billing"]);
-    expect(await consume(8)).toBe(2);
-    expect(cluster.losses.map(({ cause, messages }) => [cause, messages().length])).toEqual([[bug, 6]]);
-  });
-
-  for (const [title, options] of [
-    ["a standalone broker keeps no cursors", { brokers: undefined }],
-    ["a version in the faults option does not enable the bug", { faults: "0.15.1" }],
-  ] as const) {
-    scenario(title, async (sim) => {
-      const { create, consume, deleteWithOtherTool } = await start(sim, options);
-      await deleteWithOtherTool();
-      await create();
-      expect(await consume(8)).toBe(8);
-    });
-  }
-});
-
 describe("admin.topics.delete", () => {
-  const current: BrokerOptions = { generation: "0.23", faults: "0.23" };
-
   scenario.each([undefined, 3])("frees the name of a topic with %s partitions", async (sim, partitions) => {
-    const { admin, consume } = await start(sim, { ...current, loadMs: 2_000 }, { partitions });
+    const { admin, consume } = await start(sim, { loadMs: 2_000 }, { partitions });
     expect(await admin.topics.delete(topic)).toBe(true);
     expect(await admin.topics.create(topic, { dispatch: "reliable", partitions })).toBe(true);
     expect(await consume(6)).toBe(6);
   });
 
   scenario("keeps the subscriptions if the deletion fails", async (sim) => {
-    const { cluster, admin } = await start(sim, current, { partitions: 3 });
+    const { cluster, admin } = await start(sim, {}, { partitions: 3 });
     cluster.fault({ rpc: "DeleteTopic", code: Code.Internal });
     await expect(admin.topics.delete(topic)).rejects.toMatchObject({ code: "UNAVAILABLE", retryable: true });
     expect(await admin.subscriptions.exists(topic, "billing")).toBe(true);
   });
 
   scenario("a second call deletes the dead-letter topics that the first has left", async (sim) => {
-    const { cluster, admin, deleteWithOtherTool } = await start(sim, current, { partitions: 2 });
+    const { cluster, admin, deleteWithOtherTool } = await start(sim, {}, { partitions: 2 });
     await cluster.createTopic(`${topic}-part-0-dlq`);
     await deleteWithOtherTool();
     expect(await admin.topics.delete(topic)).toBe(true);
@@ -86,7 +58,7 @@ describe("admin.topics.delete", () => {
   });
 
   scenario("succeeds although a producer recreates the topic at once", async (sim) => {
-    const { cluster, admin, create } = await start(sim, { ...current, brokers: 1 });
+    const { cluster, admin, create } = await start(sim, { brokers: 1 });
     cluster.fault({ rpc: "ListNamespaceTopics", delayMs: 1_000, times: 2 });
     const deletion = admin.topics.delete(topic);
     await sim.sleep(1_500);

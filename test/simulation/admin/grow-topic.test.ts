@@ -5,28 +5,25 @@ import { scenario } from "../harness/scenario.ts";
 const topic = "/default/orders";
 
 scenario.each([
-  ["0.15", [{ name: "billing" }], [expect.stringMatching(/SUBSCRIPTION_MISSING: .* billing .* \/default\/orders /)]],
-  ["0.15", [], []],
-  ["0.23", [{ name: "billing" }], []],
-])(
-  "topics.create warns only of subscriptions that it cannot extend (%s, %j)",
-  async (sim, generation, subscriptions, output) => {
-    const { app, danube, admin } = await setUp(sim, { generation });
-    await danube.createProducer({ topic, dispatch: "reliable", partitions: 2, subscriptions });
-    expect(await admin.topics.create(topic, { dispatch: "reliable", partitions: 4, grow: true })).toBe(true);
-    expect(app.output).toEqual(output);
-  },
-);
+  ["team/billing", [expect.stringMatching(/SUBSCRIPTION_MISSING: .* team\/… .* \/default\/orders /)]],
+  ["billing", []],
+])("topics.create warns only of subscriptions that it cannot extend (%s)", async (sim, name, output) => {
+  const { app, danube, admin } = await setUp(sim);
+  await danube.createProducer({ topic, partitions: 2, subscriptions: [{ name }] });
+  expect(await admin.topics.create(topic, { dispatch: "reliable", partitions: 4, grow: true })).toBe(true);
+  expect(app.output).toEqual(output);
+});
 
-scenario("topics.create adds no partition that the subscriptions would lack", async (sim) => {
-  const { danube, admin } = await setUp(sim, { generation: "0.15" });
+scenario("topics.create adds no partition that a subscription would lack", async (sim) => {
+  const { danube, admin } = await setUp(sim);
   const grow = (partitions: number) => admin.topics.create(topic, { dispatch: "reliable", partitions });
   await grow(1);
-  expect(await grow(2)).toBe(true);
   await danube.subscribe({ topic, subscription: "billing" });
+  expect(await grow(2)).toBe(true);
+  await danube.subscribe({ topic, subscription: "team/audit", partitions: [1] });
   await expect(grow(4)).rejects.toMatchObject({
     code: "UNSUPPORTED",
-    message: expect.stringMatching(/billing.*"grow"/),
+    message: expect.stringMatching(/team\/….*"grow"/),
   });
   expect(await grow(2)).toBe(false);
 });

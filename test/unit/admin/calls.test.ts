@@ -1,6 +1,5 @@
 // Failure handling and routing of admin calls. cluster.test.ts covers the broker's responses.
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { adminAddressOf } from "../../../src/admin/admin-address.ts";
 import type { AdminCalls } from "../../../src/admin/calls.ts";
 import { selectPartitions } from "../../../src/admin/find-topics.ts";
 import { createAdminTopics } from "../../../src/admin/topics.ts";
@@ -110,17 +109,6 @@ describe("permissions", () => {
     expect(await admin.subscriptions.list(orders)).toEqual(["s"]);
     expect(await admin.subscriptions.failurePolicy(orders, "s")).toMatchObject({ ackTimeoutMs: 1_000 });
   });
-
-  test("names the missing ManageBroker permission if the topic's owner cannot be found", async () => {
-    const { broker, admin } = await start({ generation: "0.15" });
-    await broker.createTopic(orders);
-    await admin.subscriptions.setFailurePolicy(orders, "s", {});
-    broker.fault({ rpc: "ListBrokers", times: 10, ...denied });
-    await expect(admin.subscriptions.unsubscribe(orders, "s")).rejects.toMatchObject({
-      code: "EXCLUSIVE_CONSUMER",
-      message: expect.stringContaining("ManageBroker"),
-    });
-  });
 });
 
 test("sorts partitions numerically", () => {
@@ -155,30 +143,4 @@ test("retries a timed-out topic deletion as long as the partition count decrease
   callCount = 0;
   await expect(topics.delete(orders)).rejects.toMatchObject({ code: "TIMEOUT" });
   expect(callCount).toBe(1);
-});
-
-describe("admin addresses of other brokers", () => {
-  const address = (adminAddr: string, brokerAddr: string) =>
-    adminAddressOf({ adminAddr, brokerAddr } as Parameters<typeof adminAddressOf>[0]);
-
-  test("replaces a wildcard admin host with the broker's advertised host", () => {
-    expect(address("https://10.0.0.1:50051", "https://10.0.0.1:6650")).toBe("10.0.0.1:50051");
-    expect(address("http://0.0.0.0:50051", "http://broker-1:6650")).toBe("broker-1:50051");
-    expect(address("http://[::]:50051", "http://[fd00::1]:6650")).toBe("[fd00::1]:50051");
-    expect(address("0.0.0.0:50051", "broker-1:6650")).toBe("broker-1:50051");
-  });
-
-  test("applies mapBrokerUrl to every broker", async () => {
-    const seen: string[] = [];
-    const mapBrokerUrl = (url: string) => {
-      seen.push(url);
-      return url;
-    };
-    const { broker, admin } = await start({ generation: "0.15", brokers: 3 }, { mapBrokerUrl });
-    await broker.createTopic(orders);
-    await admin.subscriptions.setFailurePolicy(orders, "s", {});
-    await expect(admin.subscriptions.unsubscribe(orders, "s")).rejects.toMatchObject({ code: "EXCLUSIVE_CONSUMER" });
-    expect(seen).toHaveLength(3);
-    expect(seen).toContain(broker.adminUrl);
-  });
 });

@@ -15,12 +15,12 @@ describe("connectAdmin() options", () => {
   const urls = (options: AdminOptions | string) => resolveAdminOptions(options).urls;
 
   test("expands a bare host name into admin and client URLs", () => {
-    expect(urls("broker")).toEqual([["http://broker:50051", "http://broker:6650"]]);
-    expect(urls("[::1]")).toEqual([["http://[::1]:50051", "http://[::1]:6650"]]);
-    expect(urls("broker:1234")).toEqual([["http://broker:1234"]]);
-    expect(urls({ url: "10.0.0.1", tls: {} })).toEqual([["https://10.0.0.1:50051", "https://10.0.0.1:6650"]]);
-    expect(urls("https://broker")).toEqual([["https://broker"]]);
-    expect(urls("a:1, b:2")).toEqual([["http://a:1"], ["http://b:2"]]);
+    expect(urls("broker")).toEqual(["http://broker:6650"]);
+    expect(urls("[::1]")).toEqual(["http://[::1]:6650"]);
+    expect(urls("broker:1234")).toEqual(["http://broker:1234"]);
+    expect(urls({ url: "10.0.0.1", tls: {} })).toEqual(["https://10.0.0.1:6650"]);
+    expect(urls("https://broker")).toEqual(["https://broker"]);
+    expect(urls("a:1, b:2")).toEqual(["http://a:1", "http://b:2"]);
   });
 
   test.each<[string, unknown]>([

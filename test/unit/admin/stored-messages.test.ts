@@ -79,20 +79,3 @@ test("requires the ManageTopic permission for a topic intent only if the topic d
   await broker.createTopic(topic, create);
   expect(await danube.createProducer({ topic, create })).toMatchObject({ dispatch: "reliable" });
 });
-
-test("rejects Danube 0.17 features with UNSUPPORTED on older brokers", async () => {
-  const { danube, admin, broker } = await createFixture({ generation: "0.15" });
-  await broker.createTopic("/default/old");
-  for (const call of [
-    () => danube.createProducer({ topic, create }),
-    () => danube.subscribe({ ...workers, create }),
-    () => admin.topics.create(topic, create),
-    () => admin.topics.peek("/default/old"),
-    () => admin.topics.timeRange("/default/old"),
-    () => admin.subscriptions.seek("/default/old", "workers", 0),
-    () => admin.subscriptions.replayDeadLetters("/default/old", "workers"),
-  ]) {
-    await expect(call()).rejects.toMatchObject(failure("UNSUPPORTED", /0\.17/));
-  }
-  expect(broker.topics()).toHaveLength(1);
-});
