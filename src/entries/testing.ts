@@ -16,7 +16,6 @@ export type {
   NewTopicOptions,
   PublishOptions,
   Rpc,
-  TopicRetention,
   TopicState,
   WebOptions,
 } from "../testing/types.ts";
@@ -24,4 +23,3 @@ export { openReader } from "../testing/utilities/open-reader.ts";
 export type { Reader, Reading, ReadMessage } from "../testing/utilities/reader.ts";
 export type { TestContext, TestMessage } from "../testing/utilities/test-message.ts";
 export { createTestContext, createTestMessage } from "../testing/utilities/test-message.ts";
-export type { BrokerGeneration } from "../testing/versions/generations.ts";

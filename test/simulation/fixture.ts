@@ -1,9 +1,7 @@
-import { text } from "node:stream/consumers";
 import type { Admin } from "../../src/entries/admin.ts";
 import type { Danube } from "../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../src/entries/testing.ts";
-import { faultRanges } from "../../src/testing/state/broker-faults.ts";
-import { isWithin, type Version } from "../../src/testing/versions/features.ts";
+import { resolveFaults } from "../../src/testing/state/broker-faults.ts";
 import { type Connection, createConnection } from "../support/grpc-consumers.ts";
 import type { Application } from "./harness/process.ts";
 import type { SimulatedCluster, Simulation } from "./harness/simulation.ts";
@@ -37,16 +35,7 @@ export async function replaceWithEmpty(
 }
 
 /** The bugs that `faults: "0.23"` enables, for tests that leave some out. */
-export const allBugs: readonly BrokerFault[] = allBugsOf("0.23")
-  .filter((bug) => bug !== "cold-reads-give-up")
-  .concat("killed-broker-loses-log", "cursor-is-stored-late");
-
-/** Returns the bugs of a version, including those that the embedded broker emulates only by name. */
-export function allBugsOf(version: Version): BrokerFault[] {
-  // Tests move a topic to store its cursor. An upload during that move would keep the cursor inside the log.
-  const bugs = (Object.keys(faultRanges) as BrokerFault[]).filter((bug) => bug !== "log-continues-after-upload");
-  return bugs.filter((bug) => isWithin(version, faultRanges[bug]));
-}
+export const allBugs: readonly BrokerFault[] = [...resolveFaults("0.23")];
 
 /** A timeout that expires before a stream renewal (25 s) or a redelivery (30 s) can hide a bug. */
 export const shortWaitMs = 10_000;
@@ -70,13 +59,4 @@ export function connectGrpc(sim: Simulation, url: string | undefined): Connectio
   const app = sim.spawn();
   const transport = app.modules.createTransport(url as string);
   return createConnection(transport, { cut: () => app.link.reset(), sleep: (ms) => app.sleep(ms) });
-}
-
-/** Fetches a broker's metrics from a new process. */
-export async function fetchPage(sim: Simulation, url: string | undefined): Promise<string> {
-  const { hostname, port, pathname } = new URL(url as string);
-  const socket = sim.spawn().modules.net.connect({ host: hostname, port: Number(port) });
-  socket.write(`GET ${pathname} HTTP/1.1\r\nHost: ${hostname}\r\n\r\n`);
-  const response = await text(socket);
-  return response.slice(response.indexOf("\r\n\r\n") + 4);
 }

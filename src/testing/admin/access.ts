@@ -4,7 +4,6 @@ import {
   type RoleDefinition,
   SecurityAdmin,
 } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { hasFeature, isWithin } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
 /**
@@ -29,11 +28,10 @@ function checkScope(scope: string): void {
 
 export function registerSecurityAdmin(
   router: ConnectRouter,
-  { clusterContext, intercept }: AdminServiceOptions,
+  { intercept }: AdminServiceOptions,
   { roles, bindings }: AccessRecords,
 ): void {
   const success = { success: true };
-  const isOld = hasFeature(clusterContext.version, "oldRouting");
   const keyOf = (scope: string, resource: string, id: string) => JSON.stringify([scope, resource, id]);
 
   function requireField<T>(value: T | undefined, label: string): T {
@@ -56,7 +54,7 @@ export function registerSecurityAdmin(
       .filter(({ scope }) => scope === "cluster")
       .flatMap((binding) => binding.roleNames.map((role) => ({ binding, role })))
       .filter(({ role }) => roles.get(role)?.permissions.includes("ManageCluster"));
-    if (!isOld && grants.length > 0 && grants.every(({ binding, role }) => isRemoved(binding, role))) {
+    if (grants.length > 0 && grants.every(({ binding, role }) => isRemoved(binding, role))) {
       throw new ConnectError(`cannot delete ${label}: would remove the last cluster admin`, Code.FailedPrecondition);
     }
   }
@@ -65,10 +63,7 @@ export function registerSecurityAdmin(
     createRole: (request, context) =>
       intercept("CreateRole", context, () => {
         const role = requireField(request.role, "role");
-        const lacksReadPayload = isWithin(clusterContext.version, { to: "0.16" });
-        const unknown = role.permissions.find(
-          (name) => !permissions.includes(name) || (name === "ReadPayload" && lacksReadPayload),
-        );
+        const unknown = role.permissions.find((name) => !permissions.includes(name));
         if (unknown !== undefined) {
           throw new ConnectError(`unknown permission: ${unknown}`, Code.InvalidArgument);
         }
@@ -92,11 +87,7 @@ export function registerSecurityAdmin(
         return success;
       }),
     listAllBindings: (_, context) =>
-      intercept("ListAllBindings", context, () => {
-        const allBindings = [...bindings.values()];
-        // Old brokers list cluster-scoped bindings twice.
-        return { bindings: [...allBindings.filter(({ scope }) => isOld && scope === "cluster"), ...allBindings] };
-      }),
+      intercept("ListAllBindings", context, () => ({ bindings: [...bindings.values()] })),
     deleteBinding: ({ scope, resourceName, bindingId }, context) =>
       intercept("DeleteBinding", context, () => {
         checkScope(scope);

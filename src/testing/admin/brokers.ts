@@ -1,14 +1,12 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { BrokerAdmin, NamespaceAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
-import { namespaceOf } from "../state/metadata.ts";
-import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { isBoundToBroker, localStorageWarning } from "./local-storage.ts";
 import { checkLeader } from "./routing.ts";
 
 export function registerBrokerAdmin(router: ConnectRouter, options: AdminServiceOptions): void {
   const { clusterContext, cluster, intercept } = options;
-  const { metadata, standalone, dispatch, version } = clusterContext;
+  const { metadata, standalone } = clusterContext;
 
   /** A broker that has stopped is still known. */
   function checkKnown(brokerId: string): void {
@@ -21,24 +19,19 @@ export function registerBrokerAdmin(router: ConnectRouter, options: AdminService
   router.service(BrokerAdmin, {
     listBrokers: (_, context) =>
       intercept("ListBrokers", context, () => {
-        const leader = cluster.membership.leader();
+        const leader = cluster.leader();
         return {
-          brokers: cluster.brokers().map(({ index, url, adminUrl, metricsAddress = "" }) => ({
+          brokers: cluster.brokers().map(({ index, url, adminUrl }) => ({
             brokerId: String(index),
             brokerAddr: url,
             brokerRole: standalone ? "None" : index === leader ? "Cluster_Leader" : "Cluster_Follower",
             adminAddr: adminUrl,
-            metricsAddr: metricsAddress,
             brokerStatus: cluster.drained.has(index) ? "drained" : "active",
           })),
         };
       }),
     listNamespaces: (_, context) =>
-      intercept("ListNamespaces", context, () => {
-        // Old brokers repeat a namespace for each of its topics.
-        const topicNamespaces = hasFeature(version, "oldRouting") ? [...metadata.topics.keys()].map(namespaceOf) : [];
-        return { namespaces: [...metadata.namespaces, ...topicNamespaces].sort() };
-      }),
+      intercept("ListNamespaces", context, () => ({ namespaces: [...metadata.namespaces].sort() })),
     unloadBroker: ({ brokerId, dryRun }, context) =>
       intercept("UnloadBroker", context, async () => {
         checkKnown(brokerId);
@@ -59,11 +52,8 @@ export function registerBrokerAdmin(router: ConnectRouter, options: AdminService
           throw new ConnectError(message, Code.FailedPrecondition);
         }
         cluster.drained.add(Number(brokerId));
-        const movable = dispatch.faults.has("unload-skips-similar-names")
-          ? records.filter(({ name, owner }) => metadata.findBroker(name) === owner)
-          : records;
         // A real broker no longer lists these topics when it responds.
-        await Promise.all(movable.map((record) => cluster.unload(record)));
+        await Promise.all(records.map((record) => cluster.unload(record)));
         return { started: true, total, succeeded: total };
       }),
     activateBroker: ({ brokerId }, context) =>
@@ -78,8 +68,7 @@ export function registerBrokerAdmin(router: ConnectRouter, options: AdminService
           throw new ConnectError("cluster balance is not available in standalone or edge mode", Code.Unimplemented);
         }
         checkLeader(options, "cluster balance");
-        const hasRanking = cluster.membership.hasRanking();
-        return { brokers: hasRanking ? cluster.brokers().map(({ index }) => ({ brokerId: BigInt(index) })) : [] };
+        return { brokers: cluster.brokers().map(({ index }) => ({ brokerId: BigInt(index) })) };
       }),
   });
 }

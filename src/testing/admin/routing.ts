@@ -1,19 +1,19 @@
-// Which broker answers an admin request. Every generation that has these RPCs redirects like Danube 0.23.
+// Which broker answers an admin request.
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type ClusterMetadata, isAssignedTo } from "../state/metadata.ts";
+import type { ClusterMetadata } from "../state/metadata.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 
 /** Throws a redirect if another broker owns the topic. While it has no owner, every broker answers. */
 export function checkOwner(options: AdminServiceOptions, topic: string): void {
-  const record = options.clusterContext.metadata.topics.get(topic);
-  if (record?.owner !== undefined && !record.isMoving && !isAssignedTo(record, options.broker.index)) {
-    throw redirectError(options, `topic ${topic}`, record.owner);
+  const owner = options.clusterContext.metadata.findBroker(topic);
+  if (owner !== undefined && owner !== options.broker.index) {
+    throw redirectError(options, `topic ${topic}`, owner);
   }
 }
 
 /** Throws a redirect if another broker is the leader. `subject` describes the request. */
 export function checkLeader(options: AdminServiceOptions, subject: string): void {
-  const leader = options.cluster.membership.leader();
+  const leader = options.cluster.leader();
   if (leader === undefined) {
     const message = `${subject} needs the cluster leader, and none is confirmed right now. Try again.`;
     throw new ConnectError(message, Code.Unavailable);

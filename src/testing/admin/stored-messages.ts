@@ -1,7 +1,6 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import type { LogEntry } from "../consumers/stored-message.ts";
-import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { checkOwner, checkReadable } from "./routing.ts";
 
@@ -32,7 +31,7 @@ export function registerStoredMessages(router: ConnectRouter, options: AdminServ
   }
 
   /**
-   * Finds the offset of the first message published at or after `time`. Like Danube 0.17, it searches page by page,
+   * Finds the offset of the first message published at or after `time`. Like a real broker, it searches page by page,
    * ignores time units, and returns the end of the log if a page is empty.
    */
   function offsetAt(topic: string, time: bigint): bigint {
@@ -87,11 +86,9 @@ export function registerStoredMessages(router: ConnectRouter, options: AdminServ
     intercept("ReplayDlq", context, async () => {
       const policy = clusterContext.metadata.topics.get(topic)?.policies.get(subscription)?.policy;
       const source = dlqTopic || policy?.deadLetterTopic || `${topic}/${subscription}-dlq`;
-      // Old brokers replay the dead letters of every subscription.
       const isRequested = ({ message: { attributes } }: LogEntry) =>
-        hasFeature(clusterContext.version, "oldConsumers") ||
-        ((attributes["x-original-subscription"] ?? subscription) === subscription &&
-          (attributes["x-original-topic"] ?? topic) === topic);
+        (attributes["x-original-subscription"] ?? subscription) === subscription &&
+        (attributes["x-original-topic"] ?? topic) === topic;
       const deadLetters = read(source, startOffset, Number.POSITIVE_INFINITY)
         .filter(isRequested)
         .slice(0, Math.min(maxMessages || 100, 1_000));

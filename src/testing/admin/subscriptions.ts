@@ -3,8 +3,6 @@ import { SubscriptionPoisonPolicy as Poison, TopicAdmin } from "../../../gen/dan
 import { resolvePolicy } from "../consumers/failure-policy.ts";
 import { listSubscriptionNames, setFailurePolicy, setWindow } from "../state/subscriptions.ts";
 import { publishDeadLetter } from "../topics/dead-letters.ts";
-import type { Topic } from "../topics/topic.ts";
-import { hasFeature } from "../versions/features.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { checkOwner } from "./routing.ts";
 
@@ -12,17 +10,8 @@ const maxWindow = 10_000;
 
 export function registerSubscriptions(router: ConnectRouter, options: AdminServiceOptions): void {
   const { broker, clusterContext, intercept } = options;
-  const { metadata, dispatch, version } = clusterContext;
-  const listNames = (topic: string) => listSubscriptionNames(metadata.topics.get(topic), version);
-
-  function backlogOf(topic: Topic, subscription: string): number {
-    if (hasFeature(version, "cursorTimer")) {
-      return topic.unackedMessages(subscription)?.length ?? topic.log.length;
-    }
-    // Brokers store the last acknowledged offset, which cannot be below 0.
-    const cursor = topic.record.storedCursors.get(subscription);
-    return Math.max(0, topic.log.length - (cursor === undefined ? 0 : Math.max(1, Number(cursor))));
-  }
+  const { metadata, dispatch } = clusterContext;
+  const listNames = (topic: string) => listSubscriptionNames(metadata.topics.get(topic));
 
   /** Builds the ExplainConsumerStall response, without the real broker's human-readable suggestions. */
   function explainStall(name: string, subscription: string) {
@@ -34,23 +23,19 @@ export function registerSubscriptions(router: ConnectRouter, options: AdminServi
     const topic = broker.loadedTopics.get(name);
     const loaded = topic?.subscriptions.get(subscription);
     const consumers = loaded?.consumers ?? [];
-    const consumerCount = consumers.filter((consumer) => consumer.isAttached()).length;
-    const backlog = topic ? backlogOf(topic, subscription) : 0;
+    const consumerCount = consumers.filter((consumer) => consumer.isActive()).length;
+    // The backlog includes the acknowledged messages after the oldest unacknowledged one.
+    const backlog = topic ? Math.max(0, topic.log.length - Number(topic.cursorOf(subscription) ?? 0)) : 0;
     if (backlog === 0) {
       return { status: "caught_up", consumerCount: BigInt(consumerCount), diagnosis: "All messages are acknowledged." };
     }
-    // Old brokers only estimate the messages in flight.
-    const delivered = hasFeature(version, "oldConsumers")
-      ? Math.min(backlog, dispatch.maxUnacked)
-      : (loaded?.inFlightCount() ?? 0);
-    const inFlight = consumerCount === 0 ? 0 : delivered;
+    const inFlight = consumerCount === 0 ? 0 : (loaded?.inFlightCount() ?? 0);
     return {
       status: consumerCount === 0 ? "no_active_consumers" : "backlogged_or_stalled",
       consumerCount: BigInt(consumerCount),
       backlog: BigInt(backlog),
       inFlightCount: BigInt(inFlight),
-      ackTimeoutPending: inFlight > 0,
-      diagnosis: `Unacknowledged messages: ${backlog}. Connected consumers: ${consumerCount}.`,
+      diagnosis: `Backlog: ${backlog}. Connected consumers: ${consumerCount}.`,
     };
   }
 
@@ -59,9 +44,7 @@ export function registerSubscriptions(router: ConnectRouter, options: AdminServi
     intercept("ListSubscriptions", context, () => ({ subscriptions: listNames(name) })),
   );
   router.rpc(method.unsubscribe, ({ topic: name, subscription }, context) =>
-    intercept("Unsubscribe", context, async () => {
-      await broker.loadedTopics.get(name)?.lock.waitForExclusiveRelease();
-      context.signal.throwIfAborted();
+    intercept("Unsubscribe", context, () => {
       const topic = broker.loadedTopics.get(name);
       const existing = topic?.subscriptions.get(subscription);
       if (!topic || !existing || existing.consumers.some((consumer) => consumer.isActive())) {
@@ -124,9 +107,7 @@ export function registerSubscriptions(router: ConnectRouter, options: AdminServi
       return maxUnackedMessages === undefined ? {} : { dispatchConfig: { maxUnackedMessages } };
     }),
   );
-  if (hasFeature(version, "adminOnClientPort")) {
-    router.rpc(method.explainConsumerStall, ({ topic, subscription }, context) =>
-      intercept("ExplainConsumerStall", context, () => ({ topic, subscription, ...explainStall(topic, subscription) })),
-    );
-  }
+  router.rpc(method.explainConsumerStall, ({ topic, subscription }, context) =>
+    intercept("ExplainConsumerStall", context, () => ({ topic, subscription, ...explainStall(topic, subscription) })),
+  );
 }

@@ -2,32 +2,23 @@ import { sleep } from "../../lib/timers.ts";
 import type { Broker } from "../broker.ts";
 import type { RequestHandler } from "../http2/exchange.ts";
 import type { Server } from "../server/tcp-server.ts";
-import { Membership } from "../state/membership.ts";
-import { type ClusterMetadata, isAssignedTo, type TopicRecord } from "../state/metadata.ts";
+import type { ClusterObserver } from "../state/fault-effects.ts";
+import type { ClusterMetadata, TopicRecord } from "../state/metadata.ts";
 import type { ClusterOptions } from "../state/options.ts";
-import { hasFeature } from "../versions/features.ts";
+import { dropUnexported } from "../topics/rewind-log.ts";
 import type { ServedTopic } from "./cluster-topics.ts";
 
 const drainStepMs = 4;
-/** How long a real broker waits before it retries loading a topic whose metadata is incomplete. */
-const loadRetryMs = 500;
 
-/** A broker together with its servers and lifecycle state. */
+/** A broker together with its server and lifecycle state. */
 export interface BrokerNode {
   readonly broker: Broker;
   readonly server: Server;
-  /** The admin server, if the admin API has a separate port. */
-  readonly admin: Server | undefined;
-  readonly metrics: Server | undefined;
   readonly handler: RequestHandler;
   killCount: number;
   /** Aborted when the broker is killed, and then replaced. */
   lifetime: AbortController;
   cancelFailover: (() => void) | undefined;
-}
-
-export function serversOf({ server, admin, metrics }: BrokerNode): Server[] {
-  return [server, admin, metrics].filter((candidate) => candidate !== undefined);
 }
 
 /** The brokers of a cluster: their failures, and the assignment of topics to them. */
@@ -37,14 +28,14 @@ export class BrokerNodes {
   readonly drained: Set<number> = new Set();
   /** How long a topic rejects messages before it is unloaded. A real broker takes about a second for 40 MB. */
   drainMs = 20;
-  readonly membership: Membership;
   readonly #metadata: ClusterMetadata;
   readonly #options: ClusterOptions;
+  readonly #observer: ClusterObserver | undefined;
 
-  constructor(metadata: ClusterMetadata, options: ClusterOptions) {
+  constructor(metadata: ClusterMetadata, options: ClusterOptions, observer: ClusterObserver | undefined) {
     this.#metadata = metadata;
     this.#options = options;
-    this.membership = new Membership(options, () => this.running().map(({ broker }) => broker.index));
+    this.#observer = observer;
   }
 
   at(index: number): BrokerNode {
@@ -64,18 +55,14 @@ export class BrokerNodes {
   assignTopic(record: TopicRecord): void {
     if (this.#options.standalone) {
       this.at(0).broker.load(record);
-    } else if (record.owner === undefined) {
+    } else {
       this.#assign(record, this.#findLeastLoaded());
-    } else if (record.secondOwner === undefined) {
-      record.secondOwner = this.#findLeastLoaded(record.owner);
-      this.#scheduleLoad(record, "secondOwner", this.#options.loadMs + loadRetryMs);
     }
   }
 
-  /** Finds a running broker that has the topic loaded. If several brokers have it loaded, prefers the topic's owner. */
-  findServedTopic({ name, owner }: TopicRecord): ServedTopic | undefined {
-    const holders = this.running().filter(({ broker }) => broker.loadedTopics.has(name));
-    const { broker } = holders.find((node) => node.broker.index === owner) ?? holders[0] ?? {};
+  /** Finds the running broker that has the topic loaded. */
+  findServedTopic({ name }: TopicRecord): ServedTopic | undefined {
+    const broker = this.running().find((node) => node.broker.loadedTopics.has(name))?.broker;
     const topic = broker?.loadedTopics.get(name);
     return broker && topic && !topic.draining ? { topic, broker: broker.index } : undefined;
   }
@@ -95,27 +82,24 @@ export class BrokerNodes {
       broker.unload(record.name);
     }
     record.isMoving = false;
-    record.secondOwner = undefined;
     this.#assign(record, nextOwner);
   }
 
-  /** Moves a topic to another broker. It loses its owner if the others are drained, or the leader has not ranked them. */
+  /** Moves a topic to another broker. It loses its owner if the others are drained. */
   unload(record: TopicRecord): Promise<void> {
     const hasOthers = this.running().some(({ broker }) => broker.index !== record.owner);
     const nextOwner = hasOthers ? this.#findLeastLoaded(record.owner) : record.owner;
-    const canMove = record.reliable || !hasFeature(this.#options.version, "oldRouting");
-    return this.move(record, canMove && this.membership.hasRanking() ? nextOwner : undefined);
+    return this.move(record, nextOwner);
   }
 
-  /** Unloads a topic from every broker that serves it, without assigning another owner. */
+  /** Unloads a deleted topic, without assigning another owner. */
   remove(record: TopicRecord): void {
-    const { standalone, version, loadMs, dispatch } = this.#options;
-    if (!standalone && !hasFeature(version, "oldRouting")) {
+    const { standalone, loadMs, dispatch } = this.#options;
+    if (!standalone) {
       this.#metadata.deletingTopics.add(record.name);
       dispatch.timers.schedule(loadMs, () => this.#metadata.deletingTopics.delete(record.name));
     }
     record.owner = undefined;
-    record.secondOwner = undefined;
     for (const { broker } of this.all) {
       if (broker.loadedTopics.get(record.name)?.record === record) {
         broker.unload(record.name, "deleted");
@@ -128,11 +112,9 @@ export class BrokerNodes {
     node.killCount++;
     node.lifetime.abort();
     node.lifetime = new AbortController();
-    await Promise.all(serversOf(node).map((server) => server.stop()));
+    await node.server.stop();
     unloadAbruptly(node.broker);
     node.broker.staleLogs.clear();
-    node.broker.staleProducers.clear();
-    node.broker.metrics?.reset();
     this.#scheduleFailover(node);
   }
 
@@ -142,10 +124,9 @@ export class BrokerNodes {
       await this.kill(index);
     }
     node.cancelFailover?.();
-    await Promise.all(serversOf(node).map((server) => server.start()));
-    const { standalone, version } = this.#options;
+    await node.server.start();
     for (const record of this.#metadata.topics.values()) {
-      if (isAssignedTo(record, index) || (standalone && hasFeature(version, "servesAfterRestart"))) {
+      if (record.owner === index || this.#options.standalone) {
         node.broker.load(record);
       }
     }
@@ -154,9 +135,7 @@ export class BrokerNodes {
   suspend(index: number): void {
     const node = this.at(index);
     if (node.server.isRunning()) {
-      for (const server of serversOf(node)) {
-        server.suspend();
-      }
+      node.server.suspend();
       this.#scheduleFailover(node);
     }
   }
@@ -165,11 +144,9 @@ export class BrokerNodes {
     const node = this.at(index);
     if (node.server.isListening()) {
       node.cancelFailover?.();
-      for (const server of serversOf(node)) {
-        server.resume();
-      }
+      node.server.resume();
       for (const record of this.#metadata.topics.values()) {
-        if (isAssignedTo(record, index)) {
+        if (record.owner === index) {
           node.broker.load(record);
         }
       }
@@ -182,18 +159,17 @@ export class BrokerNodes {
     if (standalone) {
       return;
     }
-    this.membership.onStopped(index);
     node.cancelFailover?.();
     node.cancelFailover = dispatch.timers.schedule(failoverMs, () => {
       // A suspended broker still has its topics loaded.
       unloadAbruptly(node.broker);
       for (const record of this.#metadata.topics.values()) {
         if (record.owner === index) {
-          this.#assign(record, this.#findLeastLoaded(index) ?? index);
-        }
-        if (record.secondOwner === index) {
-          record.secondOwner = this.#findLeastLoaded(index) ?? index;
-          this.#scheduleLoad(record, "secondOwner", this.#options.loadMs);
+          const nextOwner = this.#findLeastLoaded(index) ?? index;
+          if (nextOwner !== index && dispatch.faults.has("killed-broker-loses-log")) {
+            dropUnexported(record, this.#observer);
+          }
+          this.#assign(record, nextOwner);
         }
       }
     });
@@ -210,13 +186,8 @@ export class BrokerNodes {
 
   #assign(record: TopicRecord, index: number | undefined): void {
     record.owner = index;
-    this.#scheduleLoad(record, "owner", this.#options.loadMs);
-  }
-
-  #scheduleLoad(record: TopicRecord, role: "owner" | "secondOwner", delayMs: number): void {
-    this.#options.dispatch.timers.schedule(delayMs, () => {
-      const index = record[role];
-      const node = index === undefined ? undefined : this.all[index];
+    this.#options.dispatch.timers.schedule(this.#options.loadMs, () => {
+      const node = record.owner === undefined ? undefined : this.all[record.owner];
       if (node?.server.isRunning()) {
         node.broker.load(record);
       }

@@ -42,6 +42,6 @@ export function createPublish(
       ...(schemaVersion !== undefined && { schemaVersion }),
     });
     const served = await topics.waitUntilServed(name);
-    await served.topic.publish(message, served.broker);
+    served.topic.publish(message, served.broker);
   };
 }

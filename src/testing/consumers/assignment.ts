@@ -1,7 +1,6 @@
 import { ConsumerRequest_SubscriptionType as SubscriptionType } from "../../../gen/danube/danube_api_pb.ts";
 import { hashModulo } from "../../lib/hash.ts";
 import { createKeyMatcher } from "../../wire/key-filters.ts";
-import type { BrokerFault } from "../types.ts";
 import type { Consumer } from "./consumer.ts";
 
 /**
@@ -10,19 +9,14 @@ import type { Consumer } from "./consumer.ts";
  */
 export type ConsumerSelector = (key: string, consumers: readonly Consumer[]) => Consumer | undefined | "unmatched";
 
-export function createConsumerSelector(
-  type: SubscriptionType,
-  keyRetentionMs: number,
-  faults: ReadonlySet<BrokerFault>,
-  isReliable = true,
-): ConsumerSelector {
+export function createConsumerSelector(type: SubscriptionType, keyRetentionMs: number): ConsumerSelector {
   switch (type) {
     case SubscriptionType.Shared:
-      return createRoundRobinSelector(!faults.has("unread-stream-blocks-topic"));
+      return createRoundRobinSelector();
     case SubscriptionType.KeyShared:
-      return createKeySharedSelector(keyRetentionMs, isReliable && faults.has("key-shared-name-expires"));
+      return createKeySharedSelector(keyRetentionMs);
     case SubscriptionType.Failover:
-      return faults.has("standby-never-takes-over") ? selectFirst : createFailoverSelector();
+      return createFailoverSelector();
     default:
       return selectFirst;
   }
@@ -40,25 +34,17 @@ function createFailoverSelector(): ConsumerSelector {
   };
 }
 
-/**
- * Assigns messages round-robin. If `preferAttached` is set, consumers without an open stream are skipped as long as any
- * consumer has an open stream.
- */
-function createRoundRobinSelector(preferAttached: boolean): ConsumerSelector {
+function createRoundRobinSelector(): ConsumerSelector {
   let nextIndex = 0;
   return (_key, consumers) => {
     const active = consumers.filter((consumer) => consumer.isActive());
-    const attached = preferAttached ? active.filter((consumer) => consumer.isAttached()) : [];
-    const candidates = attached.length > 0 ? attached : active;
-    return candidates[nextIndex++ % candidates.length];
+    return active[nextIndex++ % active.length];
   };
 }
 
-function createKeySharedSelector(keyRetentionMs: number, namesExpire: boolean): ConsumerSelector {
+function createKeySharedSelector(keyRetentionMs: number): ConsumerSelector {
   return (key, consumers) => {
-    const members = consumers.filter(
-      (consumer) => (namesExpire ? consumer.maxDisconnectedMs() : consumer.disconnectedMs()) < keyRetentionMs,
-    );
+    const members = consumers.filter((consumer) => consumer.disconnectedMs() < keyRetentionMs);
     const candidates = members.filter(({ keyFilters }) => createKeyMatcher(keyFilters, { emulatesBroker: true })(key));
     if (candidates.length === 0) {
       return members.length > 0 ? "unmatched" : undefined;

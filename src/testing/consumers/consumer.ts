@@ -7,17 +7,10 @@ export interface Consumer {
   readonly name: string;
   /** Key patterns of a KeyShared consumer. An empty list matches all keys. */
   keyFilters: readonly string[];
-  /**
-   * Whether the consumer counts as connected. A consumer is connected from its Subscribe call until the client closes
-   * the stream. In Danube 0.17 or later, it is not connected until the stream opens.
-   */
-  isActive(): boolean;
   /** Whether the consumer has an open ReceiveMessages stream. */
-  isAttached(): boolean;
-  /** Milliseconds since the client disconnected, or 0 while the consumer is active. */
+  isActive(): boolean;
+  /** Milliseconds since the last Subscribe or disconnection, or 0 while the consumer is active. */
   disconnectedMs(): number;
-  /** Duration of the longest disconnection, including the current one. */
-  maxDisconnectedMs(): number;
   /** Milliseconds since the last sign of life: an open stream, a Subscribe or a HealthCheck. */
   idleMs(): number;
   /** Records a HealthCheck. */
@@ -50,24 +43,18 @@ export interface Attachment {
   detach(): boolean;
 }
 
-/**
- * Creates a consumer. If `requiresStream` is set, the consumer is inactive until its stream is open. `onDisconnected`
- * is called whenever it loses its stream.
- */
+/** Creates a consumer, which is inactive until its stream opens. `onDisconnected` is called whenever it loses its stream. */
 export function createConsumer(
   id: bigint,
   name: string,
   keyFilters: readonly string[],
-  requiresStream: boolean,
   onDisconnected: () => void,
 ): Consumer {
   const unread: QueuedEntry[] = [];
   let readCount = 0;
   let activeStream: { end(): void } | undefined;
-  const initialDisconnectedAt = () => (requiresStream ? now() : undefined);
-  let disconnectedAt: number | undefined = initialDisconnectedAt();
+  let disconnectedAt: number | undefined = now();
   const disconnectedMs = () => (disconnectedAt === undefined ? 0 : now() - disconnectedAt);
-  let maxDisconnectedMs = 0;
   let checkedAt = Number.NEGATIVE_INFINITY;
   // `onQueued` is called when a message is queued, and `changeWaiters` when one is read.
   let onQueued = () => {};
@@ -86,9 +73,7 @@ export function createConsumer(
     name,
     keyFilters,
     isActive: () => disconnectedAt === undefined,
-    isAttached: () => activeStream !== undefined,
     disconnectedMs,
-    maxDisconnectedMs: () => Math.max(maxDisconnectedMs, disconnectedMs()),
     idleMs: () => Math.min(disconnectedMs(), now() - checkedAt),
     keepAlive() {
       checkedAt = now();
@@ -107,8 +92,7 @@ export function createConsumer(
     readCount: () => readCount,
     truncateQueue: (length) => unread.splice(length),
     resume() {
-      maxDisconnectedMs = Math.max(maxDisconnectedMs, disconnectedMs());
-      disconnectedAt = initialDisconnectedAt();
+      disconnectedAt = now();
       activeStream?.end();
       notifyChange();
       onDisconnected();

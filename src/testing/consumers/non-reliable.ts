@@ -24,7 +24,7 @@ export function createNonReliableSubscription(
   const consumers: Consumer[] = [];
   const keepsDeparted = type === SubscriptionType.KeyShared && faults.has("key-shared-keeps-departed-consumers");
   const keyRetentionMs = keepsDeparted ? Number.POSITIVE_INFINITY : redelivery.keyRetentionMs;
-  const selectConsumer = createConsumerSelector(type, keyRetentionMs, faults, false);
+  const selectConsumer = createConsumerSelector(type, keyRetentionMs);
   const capacities = new Map<Consumer, () => number>();
   const noop = () => Promise.resolve();
   return {
@@ -42,10 +42,8 @@ export function createNonReliableSubscription(
       } else if (consumer === undefined && keepsDeparted && consumers.some((other) => other.isActive())) {
         onLoss("key-shared-keeps-departed-consumers", entry);
       }
-      return undefined;
     },
-    redeliver: noop,
-    onAttached() {},
+    onStreamChanged() {},
     onRemoved: (consumer) => void capacities.delete(consumer),
     configure() {},
     inFlightCount: () => 0,
@@ -56,8 +54,6 @@ export function createNonReliableSubscription(
     evictSkipped: async () => 0,
     cursor: () => 0n,
     unackedMessages: () => [],
-    isFull: () => false,
-    join: noop,
     stalledBy: () => undefined,
     close() {},
   };

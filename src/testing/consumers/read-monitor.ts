@@ -3,11 +3,10 @@ import type { Consumer } from "./consumer.ts";
 import type { LogEntry } from "./stored-message.ts";
 
 /**
- * Number of non-reliable messages that may be queued for a consumer. Real brokers buffer 4 messages before the stream
- * opens and 8 while it is open, so even slightly slow clients lose messages. The embedded broker applies the limit of 8
- * only to clients that have stopped reading.
+ * Number of non-reliable messages that may be queued for a consumer. Real brokers buffer 8, so even slightly slow
+ * clients lose messages. The embedded broker applies that limit only to clients that have stopped reading.
  */
-const capacity = { detached: 4, stopped: 8, reading: 1_000 };
+const capacity = { stopped: 8, reading: 1_000 };
 
 /**
  * Number of consecutive checks without a read before a consumer counts as stopped. One check is not enough, because the
@@ -35,9 +34,6 @@ export function monitorReads(consumer: Consumer, timers: Timers, onOverflow: (en
   }
 
   return () => {
-    if (!consumer.isAttached()) {
-      return capacity.detached;
-    }
     const count = consumer.readCount();
     if (stoppedAtCount === count) {
       return capacity.stopped;

@@ -14,7 +14,7 @@ export interface QueuedEntry extends LogEntry {
 }
 
 /** Encodes a message for delivery, adding its offset. */
-export function encodeForDelivery({ offset, message }: LogEntry, deliveryCount: number): Uint8Array {
+export function encodeForDelivery({ offset, message, deliveryCount = 1 }: QueuedEntry): Uint8Array {
   const msgId = { ...(message.msgId as NonNullable<StreamMessage["msgId"]>), topicOffset: offset };
   return toBinary(StreamMessageSchema, { ...message, msgId, deliveryCount });
 }

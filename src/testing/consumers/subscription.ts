@@ -8,8 +8,6 @@ import type { LogEntry } from "./stored-message.ts";
 /** The settings that control how a broker dispatches messages. */
 export interface DispatchSettings {
   readonly timers: Timers;
-  /** Whether messages can have deadlines and belong to cancellable tasks. */
-  readonly hasTasks: boolean;
   readonly maxUnacked: number;
   readonly redelivery: RedeliverySettings;
   readonly faults: ReadonlySet<BrokerFault>;
@@ -34,11 +32,9 @@ export interface Subscription {
   readonly type: SubscriptionType;
   readonly consumers: Consumer[];
   /** Called when a message is published to the topic. */
-  publish(entry: LogEntry): Promise<void> | undefined;
-  /** Redelivers a consumer's unacknowledged messages after its client connects or disconnects. */
-  redeliver(consumer: Consumer): Promise<void>;
-  /** Called when a consumer opens its stream. */
-  onAttached(consumer: Consumer): void;
+  publish(entry: LogEntry): void;
+  /** Called when a consumer opens its stream, or its client closes it. */
+  onStreamChanged(consumer: Consumer): void;
   /** Called after a consumer has been removed from `consumers`. */
   onRemoved(consumer: Consumer): void;
   /** Applies new settings, also to the messages that are in flight. */
@@ -57,10 +53,6 @@ export interface Subscription {
   cursor(): bigint;
   /** Returns the unacknowledged messages published since the subscription was created. */
   unackedMessages(): LogEntry[];
-  /** Whether the queue of commands, such as acknowledgements, is full. Further commands wait for capacity. */
-  isFull(): boolean;
-  /** Resolves when the queue of commands has accepted the command that adds a consumer. */
-  join(): Promise<void>;
   /** Returns the bug that currently prevents deliveries, if any. */
   stalledBy(): BrokerFault | undefined;
   /** Stops dispatching. The caller disconnects the consumers. */

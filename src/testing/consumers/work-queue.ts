@@ -8,7 +8,6 @@ export interface WorkQueue {
   /** Queues work and resolves to its result. Rejects if the queue ends first. */
   request<T>(task: () => T): Promise<T>;
   isIdle(): boolean;
-  isFull(): boolean;
   /** Stops processing the queue. Pending and later `add()` calls resolve immediately. */
   end(): void;
 }
@@ -50,7 +49,6 @@ export function createWorkQueue(limit: number): WorkQueue {
         });
       }),
     isIdle: () => !busy,
-    isFull: () => tasks.length >= limit && !ended,
     end() {
       ended = true;
       for (const resolve of capacityWaiters.splice(0)) {

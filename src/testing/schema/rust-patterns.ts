@@ -12,7 +12,7 @@ interface Token {
   readonly isInClass: boolean;
 }
 
-/** Whether Danube 0.15.1 certainly fails to compile the pattern. */
+/** Whether a real broker certainly fails to compile the pattern. */
 export function isInvalidInRust(pattern: string): boolean {
   // Comments may contain anything.
   if (/\(\?(#|[a-zA-Z]*x)/.test(pattern)) {

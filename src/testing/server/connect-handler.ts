@@ -4,11 +4,8 @@ import { toFields, toHeaders } from "../../transport/grpc/header-fields.ts";
 import { type Exchange, headerOf, maxBodyBytes, type RequestHandler } from "../http2/exchange.ts";
 import { exchangeKey } from "./middleware.ts";
 
-/** Handles RPCs with Connect. `onUnimplemented` is called with the name of any RPC that has no handler. */
-export function createConnectHandler(
-  routes: (router: ConnectRouter) => void,
-  onUnimplemented: (call: string) => void,
-): RequestHandler {
+/** Handles RPCs with Connect. */
+export function createConnectHandler(routes: (router: ConnectRouter) => void): RequestHandler {
   const router = createConnectRouter({
     // This limit exceeds the broker's, so that an oversized message is rejected by the broker instead of by Connect.
     readMaxBytes: maxBodyBytes,
@@ -24,7 +21,6 @@ export function createConnectHandler(
     const { path, fields, body } = exchange;
     const handler = handlers.get(path);
     if (!handler) {
-      onUnimplemented(path.slice(path.lastIndexOf("/") + 1));
       // Like tonic, send UNIMPLEMENTED without a message.
       exchange.respond([":status", "200", "content-type", "application/grpc", "grpc-status", "12"], true);
       return;

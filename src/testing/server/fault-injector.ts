@@ -15,8 +15,6 @@ export interface FaultInjector {
     exchange: Pick<Exchange, "dropConnection">,
     handler: () => T | Promise<T>,
   ): Promise<T>;
-  /** Counts a call that has no handler. */
-  count(call: string, broker: number): void;
   calls(rpc: Rpc, broker?: number): number;
   /** Cancels pending delays. */
   end(): void;
@@ -40,13 +38,7 @@ export function createFaultInjector(): FaultInjector {
     return undefined;
   }
 
-  function count(call: string, broker: number): void {
-    const key = `${call} ${broker}`;
-    counts.set(key, (counts.get(key) ?? 0) + 1);
-  }
-
   return {
-    count,
     add(fault) {
       checkOptions("the options of fault()", fault, ["rpc", "broker", "times", "delayMs", "code", "message", "drop"]);
       checkOneOf("rpc", fault.rpc, rpcNames);
@@ -57,7 +49,8 @@ export function createFaultInjector(): FaultInjector {
       return () => pending.delete(entry);
     },
     async intercept(rpc, broker, exchange, handler) {
-      count(rpc, broker);
+      const key = `${rpc} ${broker}`;
+      counts.set(key, (counts.get(key) ?? 0) + 1);
       const fault = takeFault(rpc, broker);
       if (fault?.delayMs !== undefined) {
         await sleep(fault.delayMs, closeController.signal);

@@ -1,10 +1,9 @@
 import type { Rpc } from "../types.ts";
 
-/** The RPCs of all broker versions. Written as a record, so that the compiler reports a missing name. */
+/** Written as a record, so that the compiler reports a missing name. */
 export const rpcNames: readonly string[] = Object.keys({
   TopicLookup: true,
   TopicPartitions: true,
-  Authenticate: true,
   CreateProducer: true,
   SendMessage: true,
   HealthCheck: true,

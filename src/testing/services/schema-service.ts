@@ -8,6 +8,7 @@ import { parseSchema } from "../schema/definitions.ts";
 import { checkSubjectName, type Subject } from "../schema/store.ts";
 import type { RpcInterceptor } from "../server/middleware.ts";
 import type { ClusterContext } from "../state/cluster-context.ts";
+import { resolveTopicName } from "../topics/topic-name.ts";
 
 interface SchemaServiceOptions {
   clusterContext: ClusterContext;
@@ -19,7 +20,7 @@ export function registerSchemaService(
   router: ConnectRouter,
   { clusterContext, intercept }: SchemaServiceOptions,
 ): void {
-  const { metadata, resolveTopicName } = clusterContext;
+  const { metadata } = clusterContext;
   const { schemas, schemaBindings } = metadata;
 
   /** Throws unless the topic exists. Any partition's name stands for its partitioned topic. */

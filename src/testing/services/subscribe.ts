@@ -4,61 +4,38 @@ import {
   ConsumerRequest_InitialPosition as InitialPosition,
   ConsumerRequest_SubscriptionType as SubscriptionType,
 } from "../../../gen/danube/danube_api_pb.ts";
-import { untilAborted } from "../../lib/abort.ts";
 import type { Topic } from "../topics/topic.ts";
-import type { BrokerFault, BrokerOptions } from "../types.ts";
-import { hasFeature, type Version } from "../versions/features.ts";
+import type { BrokerOptions } from "../types.ts";
 
 /** Throws for an unknown initial position. Real brokers check it before they look for the topic. */
-export function checkInitialPosition({ initialPosition }: ConsumerRequest, version: Version): void {
-  const isKnown = (Object.values(InitialPosition) as number[]).includes(initialPosition);
-  if (!isKnown && !hasFeature(version, "oldConsumers")) {
+export function checkInitialPosition({ initialPosition }: ConsumerRequest): void {
+  if (!(Object.values(InitialPosition) as number[]).includes(initialPosition)) {
     throw new ConnectError(`unknown initial_position ${initialPosition}: use Latest or Earliest`, Code.InvalidArgument);
   }
 }
 
 /** Implements Subscribe. Returns the ID of the named consumer, creating it if necessary. */
-export async function joinTopic(
-  topic: Topic,
-  request: ConsumerRequest,
-  options: BrokerOptions,
-  version: Version,
-  faults: ReadonlySet<BrokerFault>,
-  signal: AbortSignal,
-): Promise<bigint> {
+export function joinTopic(topic: Topic, request: ConsumerRequest, options: BrokerOptions): bigint {
   const { consumerName, subscription: name, subscriptionType: type, keyFilters } = request;
   const { subscriptions, record } = topic;
-  const hasOldConsumers = hasFeature(version, "oldConsumers");
-  const startsAtOldest = request.initialPosition === InitialPosition.Earliest && !hasOldConsumers;
+  const startsAtOldest = request.initialPosition === InitialPosition.Earliest;
   if (startsAtOldest && !record.reliable) {
     throw new ConnectError(
       `topic ${record.name} is non-reliable and keeps no history: initial position Earliest needs a reliable topic`,
       Code.FailedPrecondition,
     );
   }
-  if (faults.has("new-subscription-waits-for-publish")) {
-    await topic.lock.waitForSharedRelease();
-  }
-  if (topic.lock.isHeldExclusively()) {
-    await topic.lock.waitForExclusiveRelease();
-    signal.throwIfAborted();
-  }
   const existingSubscription = subscriptions.get(name);
   const existingConsumer = existingSubscription?.consumers.find((consumer) => consumer.name === consumerName);
-  if (existingSubscription && existingConsumer) {
+  if (existingConsumer) {
     existingConsumer.resume();
-    if (!hasOldConsumers) {
-      existingConsumer.keyFilters = keyFilters;
-    }
-    if (faults.has("replay-goes-to-first-stream")) {
-      await existingSubscription.redeliver(existingConsumer);
-    }
+    existingConsumer.keyFilters = keyFilters;
     return existingConsumer.id;
   }
   topic.closeExpiredConsumers();
   checkTopicLimits(topic, options);
   // The first consumer determines the subscription type. The type requested by later consumers is ignored.
-  if (!existingSubscription && !isSupportedType(type, version)) {
+  if (!existingSubscription && !(Object.values(SubscriptionType) as number[]).includes(type)) {
     throw subscribeError(topic, "Should not get here");
   }
   const subscription = existingSubscription ?? topic.subscribe(name, type, startsAtOldest);
@@ -73,18 +50,7 @@ export async function joinTopic(
     const reason = "the Exclusive subscription can't be shared with other consumers";
     throw subscribeError(topic, `Not allowed to add the Consumer: ${consumerName}, ${reason}`);
   }
-  if (subscription.isFull() && faults.has("blocked-subscription-locks-topic")) {
-    await topic.lock.holdExclusive(subscription.join(), untilAborted(signal));
-    signal.throwIfAborted();
-  }
   return topic.addConsumer(subscription, consumerName, keyFilters).id;
-}
-
-function isSupportedType(type: SubscriptionType, version: Version): boolean {
-  const isKeyShared = type === SubscriptionType.KeyShared;
-  return (
-    (Object.values(SubscriptionType) as number[]).includes(type) && (!isKeyShared || hasFeature(version, "keyShared"))
-  );
 }
 
 function checkTopicLimits({ record, subscriptions }: Topic, options: BrokerOptions): void {

@@ -1,9 +1,5 @@
 import type { DispatchSettings } from "../consumers/subscription.ts";
-import type { Authenticator } from "../server/credentials.ts";
 import type { BrokerOptions, PublishOptions } from "../types.ts";
-import type { BrokerErrors } from "../versions/errors.ts";
-import type { Version } from "../versions/features.ts";
-import type { TopicNameResolver } from "../versions/topic-names.ts";
 import type { ClusterObserver } from "./fault-effects.ts";
 import type { ClusterMetadata, TopicRecord } from "./metadata.ts";
 
@@ -12,11 +8,6 @@ export interface ClusterContext {
   readonly metadata: ClusterMetadata;
   readonly options: BrokerOptions;
   readonly standalone: boolean;
-  /** The Danube version to emulate. */
-  readonly version: Version;
-  readonly errors: BrokerErrors;
-  readonly resolveTopicName: TopicNameResolver;
-  readonly authenticator: Authenticator;
   readonly dispatch: DispatchSettings;
   /** Assigns a new topic to the standalone broker, or to the broker that the cluster leader would choose. */
   assignTopic(record: TopicRecord): void;

@@ -1,33 +1,25 @@
 import { isUnspecified, normalizeUserUrl } from "../../cluster/names/broker-url.ts";
 import { checkInteger, checkNonEmptyString, checkOneOf, checkOptions, describe } from "../../lib/check.ts";
 import { optionError } from "../../lib/error-details.ts";
-import { isRuntimeBefore, runtimeVersion } from "../../lib/runtime-version.ts";
 import { createRedeliverySettings } from "../consumers/redelivery.ts";
 import type { DispatchSettings } from "../consumers/subscription.ts";
 import { createTimers } from "../lib/timers.ts";
 import type { BrokerOptions, WebOptions } from "../types.ts";
-import { hasFeature, type Version } from "../versions/features.ts";
-import { hasAdminPort, versionOf } from "../versions/generations.ts";
 import { resolveFaults } from "./broker-faults.ts";
 
 // biome-ignore format: a list of words
 const optionNames = [
-  "generation", "brokers", "mode", "port", "host", "advertisedHost", "enforceExclusive", "proxy", "connectUrl",
-  "namespaces", "autoCreateTopics", "maxProducersPerTopic", "maxMessageSize", "tls", "tokens", "apiKeys", "failoverMs", "loadMs",
+  "brokers", "mode", "port", "host", "advertisedHost", "enforceExclusive", "proxy", "connectUrl",
+  "namespaces", "autoCreateTopics", "maxProducersPerTopic", "maxMessageSize", "tls", "tokens", "failoverMs", "loadMs",
   "maxSubscriptionsPerTopic", "maxConsumersPerTopic", "maxConsumersPerSubscription", "maxUnackedMessages", "redeliveryMs", "faults",
-  "adminPort", "web", "metrics", "storage",
+  "web", "storage",
 ] as const satisfies (keyof BrokerOptions)[];
 
 /** Validated {@link BrokerOptions}, with defaults applied. */
 export interface ClusterOptions {
-  readonly version: Version;
   readonly count: number;
   readonly standalone: boolean;
   readonly port: number;
-  /** Port of the admin API, or `undefined` if the admin API is served only on the client port. */
-  readonly adminPort: number | undefined;
-  /** Port of the Prometheus page, or `undefined` if there is none. */
-  readonly metricsPort: number | undefined;
   /** The address to listen on. */
   readonly host: string;
   /** The host to use in the URLs that local clients connect to. */
@@ -47,26 +39,13 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
     checkOptions('"tls"', options.tls, ["cert", "key", "ca"]);
   }
   const { brokers: count = 1, port = 0, host = "127.0.0.1", failoverMs = 1_000, loadMs = 50 } = options;
-  const version = versionOf(options.generation);
   checkInteger("brokers", count, 1, 100);
   const { maxUnackedMessages = 10, redeliveryMs = 30_000 } = options;
   checkInteger("maxUnackedMessages", maxUnackedMessages, 1, 10_000);
   checkInteger("redeliveryMs", redeliveryMs, 1);
-  const supportsStandalone = hasFeature(version, "standalone");
-  const { mode = supportsStandalone && count === 1 ? "standalone" : "cluster" } = options;
+  const { mode = count === 1 ? "standalone" : "cluster" } = options;
   checkOneOf("mode", mode, ["standalone", "cluster"]);
   checkOneOf("storage", options.storage ?? "shared", ["shared", "local"]);
-  if (mode === "standalone" && !supportsStandalone) {
-    throw optionError("mode", `must be "cluster": Danube ${version} does not support standalone mode`);
-  }
-  if (options.apiKeys && !hasFeature(version, "apiKeys")) {
-    throw optionError("apiKeys", `requires Danube 0.10 or earlier; use "tokens" with Danube ${version}`, "tokens");
-  }
-  for (const name of ["proxy", "connectUrl", "web"] as const) {
-    if (options[name] && hasFeature(version, "bareAddress")) {
-      throw optionError(name, `requires Danube 0.7.3 or later: Danube ${version} cannot advertise a proxy`);
-    }
-  }
   if (options.proxy && options.connectUrl) {
     throw optionError(
       "proxy",
@@ -77,12 +56,9 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
   const urlHost = toReachableHost(formatUrlHost("host", host));
   const { advertisedHost, connectUrl } = options;
   return {
-    version,
     count,
     standalone: mode === "standalone",
     port,
-    adminPort: options.adminPort ?? (hasAdminPort(options.generation) ? 0 : undefined),
-    metricsPort: resolveMetricsPort(options.metrics),
     host: host.replace(/^\[(.*)\]$/, "$1"),
     urlHost,
     advertisedHost: advertisedHost === undefined ? urlHost : formatUrlHost("advertisedHost", advertisedHost),
@@ -92,10 +68,9 @@ export function resolveBrokerOptions(options: BrokerOptions): ClusterOptions {
     failoverMs,
     loadMs,
     dispatch: {
-      hasTasks: hasFeature(version, "tasks"),
       maxUnacked: maxUnackedMessages,
       redelivery: createRedeliverySettings(redeliveryMs),
-      faults: resolveFaults(options.faults, version),
+      faults: resolveFaults(options.faults),
       timers: createTimers(),
     },
   };
@@ -117,24 +92,10 @@ function toReachableHost(host: string): string {
   return !isUnspecified(`http://${host}`) ? host : host === "0.0.0.0" ? "127.0.0.1" : "[::1]";
 }
 
-function resolveMetricsPort(metrics: BrokerOptions["metrics"] = false): number | undefined {
-  if (typeof metrics === "boolean") {
-    return metrics ? 0 : undefined;
-  }
-  checkOptions('the "metrics" option', metrics, ["port"]);
-  const { port = 0 } = metrics;
-  checkInteger("metrics.port", port, 0, 65_535);
-  return port;
-}
-
 /** Validates the `web` option. Returns `undefined` if gRPC-Web is off. */
 function resolveWebOptions(web: BrokerOptions["web"]): WebOptions | undefined {
   if (web === undefined || web === false) {
     return undefined;
-  }
-  // Older versions of Bun cannot send response headers ahead of the body, so subscribe() would hang.
-  if (isRuntimeBefore("Bun", "1.2.23")) {
-    throw optionError("web", `requires Bun 1.2.23 or later; the current version is ${runtimeVersion.Bun}`);
   }
   if (web === true) {
     return {};

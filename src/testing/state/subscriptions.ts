@@ -1,6 +1,5 @@
 // What the cluster metadata holds about subscriptions. Any broker can read and change it.
 import type { ResolvedPolicy } from "../consumers/failure-policy.ts";
-import { hasFeature, type Version } from "../versions/features.ts";
 import type { TopicRecord } from "./metadata.ts";
 
 /** Sets the number of unacknowledged messages that a subscription may have. A loaded one applies it at once. */
@@ -25,20 +24,10 @@ function notifyOwner({ settingsWatchers }: TopicRecord, subscription: string): v
  * Lists a topic's subscriptions as real brokers do, which derive the names from metadata paths: each name loses its
  * leading slashes, and is truncated at the next slash. A policy or a window alone does not create a subscription.
  */
-export function listSubscriptionNames(record: TopicRecord | undefined, version: Version): string[] {
+export function listSubscriptionNames(record: TopicRecord | undefined): string[] {
   if (!record) {
     return [];
   }
-  if (hasFeature(version, "oldConsumers")) {
-    return listWithPolicies(record, version);
-  }
   const names = [...record.usedSubscriptions].sort().map((name) => name.replace(/^\/+/, "").replace(/\/.*/s, ""));
   return [...new Set(names)].filter((name) => name !== "");
-}
-
-/** Old brokers list every metadata record of a subscription. Before Danube 0.17, they repeat its name for each. */
-function listWithPolicies({ policies, usedSubscriptions, storedCheckpoints }: TopicRecord, version: Version): string[] {
-  const fullNames = [...policies.keys(), ...usedSubscriptions, ...storedCheckpoints];
-  const names = fullNames.map((fullName) => fullName.replace(/^\//, "").replace(/\/.*/s, "")).sort();
-  return hasFeature(version, "adminOnClientPort") ? [...new Set(names)] : names;
 }

@@ -8,7 +8,7 @@ import { defaultPolicy, type ResolvedPolicy, resolvePolicy } from "../consumers/
 import type { LogEntry } from "../consumers/stored-message.ts";
 import type { ClusterContext } from "../state/cluster-context.ts";
 import type { TopicRecord } from "../state/metadata.ts";
-import { addTopic } from "./create-topic.ts";
+import { addTopic } from "./topic-record.ts";
 
 /**
  * Dead-letters a message that has exhausted its delivery attempts, creating the dead-letter topic if necessary. Returns
@@ -44,7 +44,7 @@ function findOrCreateTopic(clusterContext: ClusterContext, topic: string): Topic
   const { metadata, options } = clusterContext;
   if (!metadata.topics.has(topic) && options.autoCreateTopics !== false) {
     try {
-      clusterContext.assignTopic(addTopic(clusterContext, topic, true));
+      clusterContext.assignTopic(addTopic(metadata, topic, true));
     } catch {
       // The namespace may be missing, or the name invalid. Real brokers retry indefinitely.
     }

@@ -25,3 +25,23 @@ export function rewindLog(
     observer?.onLoss({ cause, topic: record.name, subscription, messages });
   }
 }
+
+/**
+ * Drops the messages that a dead owner has not exported. Only the stored cursors, which `cursor-is-stored-late` uses,
+ * stay ahead of the log.
+ */
+export function dropUnexported(record: TopicRecord, observer: ClusterObserver | undefined): void {
+  const { log, storedLength: end = 0 } = record;
+  if (!log) {
+    return;
+  }
+  const cursors = new Map<string, bigint>();
+  for (const [subscription, cursor] of log.cursors) {
+    cursors.set(subscription, BigInt(Math.min(Number(cursor), end)));
+    const lost = log.messages.slice(Math.max(Number(cursor), end));
+    if (lost.length > 0) {
+      observer?.onLoss({ cause: "killed-broker-loses-log", topic: record.name, subscription, messages: () => lost });
+    }
+  }
+  record.log = { ...log, messages: log.messages.slice(0, end), cursors };
+}

@@ -1,29 +1,16 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
-import { requireKnownType } from "../schema/inline-schema.ts";
-import type { ClusterContext } from "../state/cluster-context.ts";
 import type { IntentSettings } from "../state/intents.ts";
 import { type ClusterMetadata, namespaceOf, type TopicRecord } from "../state/metadata.ts";
 import { StoredCursors } from "../state/stored-cursors.ts";
-import { hasFeature, type Version } from "../versions/features.ts";
-import type { RequestedProducer } from "./producer-request.ts";
 
-/** Builds the record of a topic that a producer creates. Throws if a real broker would reject the creation. */
-export function createTopicRecord(
-  { metadata, version, errors }: ClusterContext,
-  request: RequestedProducer,
+/** Adds a topic to the cluster metadata, without an owner. Throws if a real broker would reject the creation. */
+export function addTopic(
+  metadata: ClusterMetadata,
+  name: string,
+  reliable: boolean,
   intent?: IntentSettings,
 ): TopicRecord {
-  const { topic: name, schema, dispatch } = request;
-  if (hasFeature(version, "inlineSchema") && !schema) {
-    throw errors.create("Unable to create a topic without specifying the Schema", Code.InvalidArgument);
-  }
-  if (dispatch === "missing") {
-    throw errors.create("Dispatch strategy is missing", Code.InvalidArgument);
-  }
-  if (dispatch === "unknown") {
-    throw errors.create("Unable to create a topic with the specified dispatch strategy", Code.InvalidArgument);
-  }
   const namespace = namespaceOf(name);
   if (!metadata.namespaces.has(namespace)) {
     throw new ConnectError(
@@ -31,14 +18,10 @@ export function createTopicRecord(
       Code.Unavailable,
     );
   }
-  if (hasFeature(version, "layoutCheck")) {
-    checkNameConflict(name, metadata, version);
-  }
-  return {
+  checkNameConflict(name, metadata);
+  const record: TopicRecord = {
     name,
-    reliable: dispatch.reliable,
-    schema: schema && requireKnownType(schema),
-    retention: dispatch.retention,
+    reliable,
     intent,
     owner: undefined,
     log: undefined,
@@ -47,14 +30,15 @@ export function createTopicRecord(
     windows: new Map(),
     settingsWatchers: new Set(),
     storedCursors: new StoredCursors(),
-    storedCheckpoints: new Set(),
     usedSubscriptions: new Set(),
     subscriptionTypes: new Map(),
   };
+  metadata.topics.set(name, record);
+  return record;
 }
 
-function checkNameConflict(name: string, metadata: ClusterMetadata, version: Version): void {
-  const base = hasFeature(version, "oldRouting") ? name.replace(/^(.*)-part-.*$/s, "$1") : withoutPartition(name);
+function checkNameConflict(name: string, metadata: ClusterMetadata): void {
+  const base = withoutPartition(name);
   if (base !== name) {
     if (metadata.topics.has(base)) {
       throw new ConnectError(

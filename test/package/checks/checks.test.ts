@@ -28,7 +28,6 @@ const checks: Record<string, () => Promise<void> | void> = {
   "every dependency has a documented reason": checkDependenciesDocumented,
   "docs/errors.md lists every error code": checkCodesDocumented,
   "paths referenced in the docs and in source files exist": checkPathsExist,
-  "the tables of broker versions are up to date": () => runCommand("node", ["scripts/broker-table.ts", "check"]),
   "broker bug workarounds are named consistently in the code, tests and docs": checkWorkarounds,
   "every test file belongs to one suite": checkTestFilesRun,
   "JSDoc links resolve to symbols": checkLinkTargets,
