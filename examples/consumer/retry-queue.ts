@@ -43,8 +43,7 @@ try {
     topic: "/default/tenant-events",
     subscription: "webhooks",
     create: { dispatch: "reliable" },
-    // The client acknowledges the message only after this has stored it. A dead-letter topic would not do, because
-    // Danube 0.17 and earlier keep a backlog of only 256 messages.
+    // The client acknowledges the message only after this has stored it.
     deadLetter: (message) => schedule(message, 1),
   });
   for (const signal of ["SIGINT", "SIGTERM"]) {

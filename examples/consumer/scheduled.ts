@@ -1,5 +1,4 @@
 // Processes a topic's backlog and exits after 100 messages or 5 seconds. Suits cron jobs and serverless functions.
-// Danube 0.17 and earlier keep a backlog of only 256 messages per partition, and can skip the rest without a warning.
 // Run it with: node examples/consumer/scheduled.ts
 
 import { isUtf8 } from "node:buffer";

@@ -3,16 +3,13 @@
 import { createServer } from "node:http";
 import process from "node:process";
 import { connect, lazyProducer, type Message } from "@danube-messaging/client";
-import { connectAdmin } from "@danube-messaging/client/admin";
-import { adminUrl, brokers, type Order, orders, receipts, subscription, token } from "./config.ts";
+import { brokers, type Order, orders, receipts, subscription, token } from "./config.ts";
 import { checkDatabase, isDatabaseDown, saveInvoice } from "./database.ts";
 import { logEvent, respondToProbe, runService, waitForDatabase } from "./lifecycle.ts";
 import { readEachPartition } from "./loops.ts";
 
 const { PORT = 8081, CONSUMER_NAME: name } = process.env;
 const danube = connect({ brokers, token, sendTimeoutMs: 10_000, onEvent: logEvent });
-// In a cluster of Danube 0.16 or earlier, this repairs a subscription that stalls after its topic has moved.
-const admin = adminUrl ? connectAdmin({ url: adminUrl, token }) : undefined;
 /** The signal of each order that is being billed. */
 const running = new Map<string, AbortSignal>();
 
@@ -29,7 +26,7 @@ void runService(danube, async (stopping) => {
   // Until then, this replica is not ready, and takes no orders from those that work.
   await waitForDatabase(checkDatabase, stopping);
   void receiptProducer.ready();
-  const options = { ...orders.consumers[subscription], name, deadLetter, admin, signal: stopping };
+  const options = { ...orders.consumers[subscription], name, deadLetter, signal: stopping };
   await readEachPartition(danube, orders.producer.partitions, options, (consumer, partition) => {
     console.log(`waiting for orders on partition ${partition}`);
     // Three per partition, so 21 share the pool's 10 connections. Many more would time out while they wait for one.

@@ -9,18 +9,16 @@ import {
   lazyProducer,
   type Subscription,
 } from "@danube-messaging/client";
-import { connectAdmin } from "@danube-messaging/client/admin";
-import { adminUrl, orders, receipts, schema, token } from "./config.ts";
+import { orders, receipts, schema } from "./config.ts";
 import { logError } from "./lifecycle.ts";
 import { readEachPartition, repeat } from "./loops.ts";
 import { markConfirmed, markFailed, takeDue } from "./outbox.ts";
 
-/** The number of unconfirmed orders. It must stay far below the 256 messages that Danube 0.17 and earlier keep. */
+/** The maximum number of orders that are sent and unconfirmed. */
 const window = 100;
 const resendAfterMs = 10_000;
 /** Must be longer than your handler usually needs for one order. */
 const silentAfterMs = 20_000;
-const admin = adminUrl ? connectAdmin({ url: adminUrl, token }) : undefined;
 
 /** The keys of the latest receipts. They lead through partitions that work, so the next orders reuse them. */
 let goodKeys: string[] = [];
@@ -36,7 +34,7 @@ export async function relay(danube: Danube, signal: AbortSignal): Promise<void> 
   const settings = { ...orders.producer, partitions: undefined };
   const producer = lazyProducer(danube, { ...settings, schema: stored, sendTimeoutMs: resendAfterMs });
   const name = process.env["CONSUMER_NAME"];
-  const options = { ...receipts.consumers.outbox, name, admin, signal };
+  const options = { ...receipts.consumers.outbox, name, signal };
   await Promise.all([
     repeat("sending orders", signal, () => sendOrders(producer)),
     readEachPartition(danube, receipts.producer.partitions, options, readReceipts),

@@ -17,8 +17,8 @@ console.log("shared: both have sent");
 await first.close();
 await second.close();
 
-// This client rejects other producers on the topic. Danube 0.15.1 and earlier do not enforce exclusive access across
-// clients, and the client emits a warning about that.
+// This client rejects other producers on the topic. Brokers do not enforce exclusive access across clients, and the
+// client emits a warning about that.
 const alone = await danube.createProducer({ topic, schema, name: "producer_test", access: "exclusive" });
 await alone.send("Hello Danube");
 try {

@@ -5,10 +5,9 @@ import process from "node:process";
 import { defineTopic, json, type Schema, type TokenSource, type TopicDefinition } from "@danube-messaging/client";
 import { z } from "zod";
 
-const { DANUBE_URL = "http://127.0.0.1:6650", DANUBE_ADMIN_URL, DANUBE_TOKEN_FILE } = process.env;
+const { DANUBE_URL = "http://127.0.0.1:6650", DANUBE_TOKEN_FILE } = process.env;
 
 export const brokers: string = DANUBE_URL;
-export const adminUrl: string | undefined = DANUBE_ADMIN_URL;
 /** The client calls this again when a broker rejects the token, so a renewed file needs no restart. */
 export const token: TokenSource | undefined = DANUBE_TOKEN_FILE ? () => readFile(DANUBE_TOKEN_FILE, "utf8") : undefined;
 

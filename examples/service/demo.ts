@@ -20,7 +20,6 @@ const broker = await startBroker({ tokens: ["demo-token"] });
 const env = {
   ...process.env,
   DANUBE_URL: broker.urls.join(),
-  DANUBE_ADMIN_URL: broker.adminUrl,
   DANUBE_TOKEN_FILE: join(folder, "token"),
   DATABASE_FILE: join(folder, "invoices.db"),
 };

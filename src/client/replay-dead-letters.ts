@@ -35,7 +35,7 @@ export interface ReplayDeadLettersOptions {
   consumersRunning?: boolean | undefined;
   /**
    * Replays even if the topic's `dead-letters` subscription is not found, and creates it if it is missing. After the
-   * topic has moved, it is found only on Danube 0.17 or later, with `ManageTopic`. Default: `false`.
+   * topic has moved, it is found only with `ManageTopic`. Default: `false`.
    */
   skipTopicCheck?: boolean | undefined;
   /**

@@ -201,11 +201,7 @@ export class SendStalls implements ConditionSource {
       return `${problem} (${tokenFailure.message}); check the token service`;
     }
     const cause = outages.find(({ cause }) => cause)?.cause;
-    const blockedHint =
-      "; if it is running, a subscription may be blocking the topic (a known issue after a failover on Danube 0.15 and earlier) until it is repaired or deleted";
-    const mayBeBlocked = names.length > 0 && (!cause || cause.code === "TIMEOUT");
-    const fix = `check the broker${mayBeBlocked ? blockedHint : ""}`;
-    return `${problem} (${cause?.message ?? "no response from the broker"}); ${fix}`;
+    return `${problem} (${cause?.message ?? "no response from the broker"}); check the broker`;
   }
 }
 

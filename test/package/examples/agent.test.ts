@@ -5,8 +5,8 @@ import { startProgram } from "../../support/example-project.ts";
 
 const pollOptions = { timeout: 30_000, interval: 5 };
 
-async function serve(generation: "0.15" | "0.17" | "0.23", stepMs: number) {
-  const broker = await startBroker({ generation });
+async function serve(stepMs: number) {
+  const broker = await startBroker();
   onTestFinished(() => broker.close());
   const start = (name: string) =>
     startProgram([`examples/agent/${name}.ts`], { DANUBE_URL: broker.urls[0], PORT: "0", STEP_MS: String(stepMs) });
@@ -22,47 +22,42 @@ async function serve(generation: "0.15" | "0.17" | "0.23", stepMs: number) {
   return { broker, start, url, id, readFirstEvent };
 }
 
-test.each(["0.15", "0.17", "0.23"] as const)(
-  "completes a job on Danube %s even if workers are killed",
-  async (generation) => {
-    const { broker, start, id, readFirstEvent } = await serve(generation, 100);
-    const moments = ["step", "ReportProgress", "SendMessage", "Ack"] as const;
-    let startCount = 0;
-    for (const rpc of moments.filter((moment) => moment !== "ReportProgress" || generation !== "0.15")) {
-      const worker = start("worker");
-      if (rpc !== "Ack") {
-        await worker.prints(id);
-      }
-      if (rpc === "step") {
-        await sleep(130);
-      } else {
-        // The call hangs and then fails without effect.
-        const before = broker.calls(rpc);
-        const end = broker.fault({ rpc, delayMs: 1_000, code: 14, times: 1_000 });
-        await (rpc === "Ack"
-          ? expect.poll(() => broker.messages("/default/agent-progress").at(-1)?.text, pollOptions).toContain("answer")
-          : expect.poll(() => broker.calls(rpc), pollOptions).toBeGreaterThan(before));
-        await worker.kill();
-        end();
-      }
+test("completes a job even if workers are killed", async () => {
+  const { broker, start, id, readFirstEvent } = await serve(100);
+  const moments = ["step", "ReportProgress", "SendMessage", "Ack"] as const;
+  let startCount = 0;
+  for (const rpc of moments) {
+    const worker = start("worker");
+    if (rpc !== "Ack") {
+      await worker.prints(id);
+    }
+    if (rpc === "step") {
+      await sleep(130);
+    } else {
+      // The call hangs and then fails without effect.
+      const before = broker.calls(rpc);
+      const end = broker.fault({ rpc, delayMs: 1_000, code: 14, times: 1_000 });
+      await (rpc === "Ack"
+        ? expect.poll(() => broker.messages("/default/agent-progress").at(-1)?.text, pollOptions).toContain("answer")
+        : expect.poll(() => broker.calls(rpc), pollOptions).toBeGreaterThan(before));
       await worker.kill();
-      startCount += worker.output.split(id).length - 1;
+      end();
     }
-    const last = start("worker");
-    await broker.acknowledged("/default/agent-jobs", "workers", 30_000);
-    const notes = ["plan", "search", "read", "compare", "draft", "check", "revise", "answer"].map(
-      (step) => `${step}: why`,
-    );
-    await expect.poll(readFirstEvent, pollOptions).toMatchObject({ id, notes });
-    if (generation !== "0.15") {
-      expect(startCount).toBeLessThanOrEqual(notes.length + 3);
-      expect(last.output).not.toContain(id);
-    }
-  },
-);
+    await worker.kill();
+    startCount += worker.output.split(id).length - 1;
+  }
+  const last = start("worker");
+  await broker.acknowledged("/default/agent-jobs", "workers", 30_000);
+  const notes = ["plan", "search", "read", "compare", "draft", "check", "revise", "answer"].map(
+    (step) => `${step}: why`,
+  );
+  await expect.poll(readFirstEvent, pollOptions).toMatchObject({ id, notes });
+  expect(startCount).toBeLessThanOrEqual(notes.length + 3);
+  expect(last.output).not.toContain(id);
+});
 
 test("cancels a running job with an HTTP DELETE request", async () => {
-  const { broker, start, url, id, readFirstEvent } = await serve("0.23", 60_000);
+  const { broker, start, url, id, readFirstEvent } = await serve(60_000);
   const worker = start("worker");
   await worker.prints(`${id} plan`);
   expect((await fetch(`${url}/jobs/${id}`, { method: "DELETE" })).status).toBe(204);

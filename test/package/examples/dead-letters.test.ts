@@ -73,7 +73,7 @@ test("the replay keeps a letter until its topic exists again", async () => {
 });
 
 test("a letter that arrives behind a kept one is replayed only once", async () => {
-  const { broker, danube } = await createFixture({ generation: "0.15" });
+  const { broker, danube } = await createFixture();
   const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
   const billing = await danube.subscribe({ topic, subscription: "billing", deadLetter });
   const fail = () => billing.run(() => Promise.reject("declined"), { limit: 1, retries: 0 });
@@ -184,7 +184,7 @@ test("letters with the same ID are all replayed if anything else differs", async
 });
 
 test("the replay fails for a wrong topic, and for a non-reliable one without --consumers-running", async () => {
-  const { broker, danube } = await createFixture({ generation: "0.15" });
+  const { broker, danube } = await createFixture();
   const create = { dispatch: "non-reliable" } as const;
   const billing = await danube.subscribe({ topic, subscription: "billing", deadLetter, create });
   await broker.publish(topic, "order");

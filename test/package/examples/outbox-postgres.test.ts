@@ -39,7 +39,7 @@ async function createRole(postgres: Postgres): Promise<string> {
 async function setUp(sqlFile?: string) {
   const [postgres, broker] = await Promise.all([startDatabase(sqlFile), startBroker()]);
   onTestFinished(() => broker.close());
-  const env = { DANUBE_URL: broker.urls.join(), DANUBE_ADMIN_URL: broker.adminUrl, DATABASE_URL: postgres.url };
+  const env = { DANUBE_URL: broker.urls.join(), DATABASE_URL: postgres.url };
 
   async function start(name: string, variables = {}) {
     const PORT = String(await freePort());

@@ -24,7 +24,7 @@ test("an order is transformed once, a repeated one is accepted, and a different 
   await using postgres = await startPostgres();
   await postgres.query(readFileSync("examples/outbox/tables.sql", "utf8"));
   await using broker = await startBroker();
-  const env = { DANUBE_URL: broker.urls.join(), DANUBE_ADMIN_URL: broker.adminUrl, DATABASE_URL: postgres.url };
+  const env = { DANUBE_URL: broker.urls.join(), DATABASE_URL: postgres.url };
   const start = (name: string, PORT = "0") => startProgram([join(folder.path, name)], { ...env, PORT, NO_COLOR: "1" });
   await start("deploy.ts").ended;
   const port = String(await freePort());

@@ -20,12 +20,10 @@ async function setUp(runtime: Runtime, options: BrokerOptions = {}) {
   mkdirSync(".test-results", { recursive: true });
   const folder = mkdtempSync(".test-results/service-");
   cpSync("examples/service", folder, { recursive: true });
-  const generation = runtime === "bun" ? "0.23" : "0.15";
-  const broker = await startBroker({ generation, tokens: ["valid-token"], autoCreateTopics: false, ...options });
+  const broker = await startBroker({ tokens: ["valid-token"], autoCreateTopics: false, ...options });
   onTestFinished(() => broker.close().then(() => rmSync(folder, { recursive: true })));
   const env = {
     DANUBE_URL: broker.urls.join(),
-    DANUBE_ADMIN_URL: broker.adminUrl,
     DANUBE_TOKEN_FILE: join(folder, "token"),
     DATABASE_FILE: join(folder, "invoices.db"),
     NO_COLOR: "1",
@@ -193,7 +191,7 @@ test("a consumer takes no orders while its table has other columns", async () =>
 });
 
 test("the replay recovers every order of a bad release, whose log shows no credentials", async () => {
-  const { broker, env, start, release } = await setUp("node", { faults: "0.15.1" });
+  const { broker, env, start, release } = await setUp("node", { faults: "0.23" });
   await (await start("deploy")).result;
   const bug = `throw Object.assign(new Error("no tax", { cause: new RangeError("no rate") }), { token: "hunter2" });`;
   release("database.ts", "PRAGMA busy_timeout", "PRAGMA synchronous = OFF; $&");
@@ -281,7 +279,7 @@ test("the deployment refuses a required field, and accepts added partitions and 
   expect((await deploy()).code).toBe(0);
   rollBack();
   expect(await deploy()).toEqual({ code: 0, stderr: "" });
-  await using admin = connectAdmin({ url: broker.adminUrl, token: "valid-token" });
+  await using admin = connectAdmin({ url: broker.urls, token: "valid-token" });
   expect(await admin.subscriptions.exists("/store/orders-part-4", "billing")).toBe(true);
   expect(await admin.subscriptions.failurePolicy("/store/orders-part-4", "billing")).toMatchObject({
     ackTimeoutMs: 600_000,
@@ -290,7 +288,7 @@ test("the deployment refuses a required field, and accepts added partitions and 
 
 test("the deployment refuses an existing topic without partitions", async () => {
   const { broker, start } = await setUp("node");
-  await using admin = connectAdmin({ url: broker.adminUrl, token: "valid-token" });
+  await using admin = connectAdmin({ url: broker.urls, token: "valid-token" });
   await admin.namespaces.create("store");
   await admin.topics.create("/store/orders", { dispatch: "reliable" });
   const { result } = await start("deploy");

@@ -65,7 +65,7 @@ describe("stalls", () => {
     const { send } = await danube.createProducer({ topic, sendTimeoutMs: 2_000 });
     const endFault = cluster.fault({ rpc: "SendMessage", delayMs: 120_000, times: 1_000 });
     void repeat(sim, 3_000, () => send("order").catch(() => {}));
-    await expectStall("SEND_STALLED", /no message to \/default\/orders was acknowledged.*blocking the topic/);
+    await expectStall("SEND_STALLED", /no message to \/default\/orders was acknowledged.*check the broker/);
     expect(danube.health()).toMatchObject(notReady);
     endFault();
     await send("order", { timeoutMs: 30_000 });

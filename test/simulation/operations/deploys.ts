@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { Release, Replica } from "./replica.ts";
-import type { Cell, RoutineEvent, Service } from "./service.ts";
+import type { RoutineEvent, Service } from "./service.ts";
 
 interface Deploy extends Partial<RoutineEvent> {
   /** When a new replica starts, relative to the shutdown of the old one. Default: `"before"`. */
@@ -17,8 +17,6 @@ interface Deploy extends Partial<RoutineEvent> {
   isSimultaneous?: true;
   /** Replaces the deploy. */
   instead?(replica: Replica): void;
-  /** Whether no loss threatens, so that a shared subscription must not repeat a long job. */
-  runsOnce?: true;
 }
 
 const closes: Release = { wrap: ({ close }) => ({ stop: () => void close({ timeoutMs: 20_000 }) }) };
@@ -41,21 +39,18 @@ const strict = { maxRedeliveryCount: 1, poisonPolicy: "drop" } as const;
 const medium = (i: number) => 1_000 + ((i * 379) % 1_000);
 const batchesOf = (size: number) => (i: number) => (i % size === 0 ? size : 0);
 const uneven = (i: number) => -Math.log(1 - ((i * 0.618) % 1));
-/** A standby takes over only when the active replica has closed. */
-const hasNoOtherReader = ({ replicas, type }: Cell) => replicas === 1 || type === "exclusive";
 
 const rows: Record<string, Deploy> = {
-  "a long job without a deploy": { instead() {}, runsOnce: true },
+  "a long job without a deploy": { instead() {} },
   "a long job among messages without keys": {
     instead() {},
     hasKeys: false,
-    exceedsBacklog: () => true,
     isHealthy: false,
   },
-  'a long job with order: "none"': { instead() {}, hasKeys: false, release: unordered, runsOnce: true },
+  'a long job with order: "none"': { instead() {}, hasKeys: false, release: unordered },
   "a deploy with short jobs": { longJobs: [], partitions: 3 },
   "a restart with short jobs": { longJobs: [], start: "after" },
-  "a deploy with medium jobs": { longJobs: [], durationOf: medium, rate: 4, runsOnce: true },
+  "a deploy with medium jobs": { longJobs: [], durationOf: medium, rate: 4 },
   "a restart by close() with medium jobs": {
     longJobs: [],
     durationOf: medium,
@@ -63,7 +58,6 @@ const rows: Record<string, Deploy> = {
     partitions: 3,
     start: "after",
     release: closes,
-    runsOnce: true,
   },
   "a restart by signal with medium jobs": {
     longJobs: [],
@@ -71,10 +65,9 @@ const rows: Record<string, Deploy> = {
     rate: 4,
     start: "after",
     release: aborts,
-    runsOnce: true,
   },
-  "a deploy with heavy jobs": { longJobs: [], durationOf: (i) => 3 * medium(i), rate: 1.5, runsOnce: true },
-  "a deploy with mixed jobs": { longJobs: [], durationOf: (i) => (i % 12 === 0 ? medium(i) : 5), runsOnce: true },
+  "a deploy with heavy jobs": { longJobs: [], durationOf: (i) => 3 * medium(i), rate: 1.5 },
+  "a deploy with mixed jobs": { longJobs: [], durationOf: (i) => (i % 12 === 0 ? medium(i) : 5) },
   "a deploy with a long job": {},
   "a deploy with a long job and three partitions": { partitions: 3, rate: 60 },
   "a deploy with a long job and bursts": { gapOf: batchesOf(50), stopAtMs: 2_100 },
@@ -88,37 +81,33 @@ const rows: Record<string, Deploy> = {
   "a deploy by signal": { release: aborts },
   "a deploy by signal with three partitions": { release: aborts, partitions: 3, rate: 60 },
   "a deploy whose new replica is late": { start: "during" },
-  "a deploy with a job of 4 s": { longJobs: [4_000], runsOnce: true },
+  "a deploy with a job of 4 s": { longJobs: [4_000] },
   "a deploy at the start of a job without keys": {
     hasKeys: false,
     longJobs: [7_500],
     stopAtMs: 50,
-    runsOnce: true,
     isHealthy: false,
   },
   "a deploy in the middle of a job without keys": {
     hasKeys: false,
     longJobs: [7_500],
     stopAtMs: 4_000,
-    // A takeover starts the job again.
-    exceedsBacklog: ({ type }) => type === "exclusive",
-    runsOnce: true,
     isHealthy: false,
   },
-  "a restart with a long job": { start: "after", exceedsBacklog: hasNoOtherReader },
+  "a restart with a long job": { start: "after" },
   "a restart with a job of 7 s": { start: "after", longJobs: [7_000] },
-  "a pause with a long job": { ...pause, exceedsBacklog: hasNoOtherReader },
+  "a pause with a long job": { ...pause },
   "a pause with a job of 8 s": { ...pause, longJobs: [8_000] },
-  "a deploy under light traffic": { rate: 2, runsOnce: true },
-  "a restart under light traffic": { rate: 2, start: "after", runsOnce: true },
-  "a pause under light traffic": { ...pause, rate: 2, runsOnce: true },
-  "a deploy under light bursts": { rate: 2, gapOf: batchesOf(10), runsOnce: true },
-  "a deploy under light, uneven traffic": { rate: 2, gapOf: uneven, stopAtMs: 2_000, runsOnce: true },
-  "a deploy on a quiet topic": { rate: 0.25, runsOnce: true },
-  "a deploy by close() on quiet partitions": { rate: 0.5, partitions: 3, release: closes, runsOnce: true },
-  "a deploy with 4 queued messages and a strict policy": { rate: 0, queued: 4, policy: strict, runsOnce: true },
-  "a deploy with 8 queued messages": { rate: 0, queued: 8, runsOnce: true },
-  "a deploy with 30 queued messages": { rate: 0, queued: 30, runsOnce: true },
+  "a deploy under light traffic": { rate: 2 },
+  "a restart under light traffic": { rate: 2, start: "after" },
+  "a pause under light traffic": { ...pause, rate: 2 },
+  "a deploy under light bursts": { rate: 2, gapOf: batchesOf(10) },
+  "a deploy under light, uneven traffic": { rate: 2, gapOf: uneven, stopAtMs: 2_000 },
+  "a deploy on a quiet topic": { rate: 0.25 },
+  "a deploy by close() on quiet partitions": { rate: 0.5, partitions: 3, release: closes },
+  "a deploy with 4 queued messages and a strict policy": { rate: 0, queued: 4, policy: strict },
+  "a deploy with 8 queued messages": { rate: 0, queued: 8 },
+  "a deploy with 30 queued messages": { rate: 0, queued: 30 },
 };
 
 async function play(service: Service, deploy: Deploy): Promise<void> {
@@ -149,7 +138,7 @@ async function play(service: Service, deploy: Deploy): Promise<void> {
     }
   }
   await sim.sleep(2_000);
-  if (cell.type === "shared" && (deploy.runsOnce || cell.generation === "0.23")) {
+  if (cell.type === "shared") {
     const repeated = service.jobs.filter(({ ms, startedIn }) => ms >= 1_000 && startedIn.length > 1);
     expect(
       repeated.map(({ number }) => number),

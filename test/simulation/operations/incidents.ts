@@ -10,7 +10,6 @@ type Step = RoutineEvent["run"];
 
 const outageMs = 120_000;
 const brokerDefaults = {};
-const always = () => true;
 const streamCalls: Rpc[] = ["ReceiveMessages", "Ack", "Nack", "ExtendVisibility"];
 const consumerCalls: Rpc[] = ["Subscribe", ...streamCalls];
 const producerCalls: Rpc[] = ["CreateProducer", "SendMessage"];
@@ -179,13 +178,12 @@ export const incidents: Record<string, RoutineEvent> = {
     run: inTurn(during(down), async ({ letters }) => expect(letters.size).toBe(0)),
   },
   "the database is down for five minutes": { run: during(down, 300_000) },
-  "the database is down under heavy traffic": { rate: 12, run: during(down), exceedsBacklog: always },
+  "the database is down under heavy traffic": { rate: 12, run: during(down) },
   "the database is down, with the default retries": { release: { ...impatient, ...withTopic }, run: during(down) },
-  "the database is down for over 256 dead letters": {
+  "the database is down for hundreds of dead letters": {
     rate: 4,
     release: { ...impatient, ...withTopic },
     run: during(down),
-    exceedsBacklog: always,
   },
   "the database hangs": { run: during(slow(outageMs)) },
   "the database is slow": { run: during(slow(20_000)) },
@@ -203,7 +201,7 @@ export const incidents: Record<string, RoutineEvent> = {
     ),
   },
   "a release always throws": { run: inTurn(deploy(throws), wait(60_000), deploy()) },
-  "a release fails over 256 orders": { rate: 6, run: inTurn(deploy(throws), wait(60_000), deploy()) },
+  "a release fails hundreds of orders": { rate: 6, run: inTurn(deploy(throws), wait(60_000), deploy()) },
   "deploys follow each other": { run: deployRepeatedly, isHealthy: true },
   "deploys pass on a parked message": {
     release: { subscribe: () => ({ deadLetter: undefined }) },

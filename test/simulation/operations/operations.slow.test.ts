@@ -4,4 +4,4 @@ import { allCells, isBasic, isTypical, testCells } from "./table.ts";
 const atypicalCells = allCells.filter((cell) => !isTypical(cell));
 
 testCells(shardOf(allCells.filter((cell) => isTypical(cell) && !isBasic(cell))));
-testCells(shardOf(sampleOf(atypicalCells, ["replicas", "type", "hasAdmin", "generation"])));
+testCells(shardOf(sampleOf(atypicalCells, ["replicas", "type"])));

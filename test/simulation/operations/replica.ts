@@ -78,7 +78,6 @@ export class Replica {
     this.#example = startExample(app, {
       env: {
         DANUBE_URL: cluster.urls.join(),
-        DANUBE_ADMIN_URL: cell.hasAdmin ? cluster.adminUrl : undefined,
         DANUBE_TOKEN_FILE: "token",
         CONSUMER_NAME: cell.type === "shared" ? this.#name : undefined,
       },

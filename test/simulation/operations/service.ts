@@ -12,8 +12,6 @@ export interface Cell {
   readonly event: RoutineEvent & { name: string };
   readonly replicas: number;
   readonly type: "shared" | "exclusive";
-  readonly hasAdmin: boolean;
-  readonly generation: "0.15" | "0.23";
 }
 
 export interface RoutineEvent {
@@ -28,10 +26,8 @@ export interface RoutineEvent {
   policy?: Partial<FailurePolicy>;
   release?: Release;
   changesToken?: true;
-  /** Whether the event causes no warning and no dead letter, unless it exceeds the backlog limit. */
+  /** Whether the event causes no warning and no dead letter. */
   isHealthy?: boolean;
-  /** Whether a subscription must fall more than 256 messages behind, which Danube 0.15 does not survive. */
-  exceedsBacklog?(cell: Cell): boolean;
 }
 
 export interface Job {
@@ -78,17 +74,15 @@ export class Service {
   }
 
   static async start(sim: Simulation, cell: Cell): Promise<Service> {
-    const { generation, event } = cell;
+    const { event } = cell;
     const { partitions = 3, policy = { ackTimeoutMs: 600_000, maxRedeliveryCount: 1_000_000 } } = event;
-    const faults = generation === "0.15" ? "0.15.1" : generation;
-    const cluster = await sim.startCluster({ generation, faults, namespaces: ["store"], tokens: [validToken] });
+    const cluster = await sim.startCluster({ faults: "0.23", namespaces: ["store"], tokens: [validToken] });
     const service = new Service(sim, cell, cluster);
     await cluster.createTopic(topic, { partitions });
     await cluster.createTopic(deadLetter);
     await service.admin.subscriptions.setFailurePolicy(topic, "billing", policy);
     await service.danube.createProducer({
       topic,
-      admin: service.admin,
       subscriptions: [{ name: "billing", type: cell.type }],
     });
     await service.scale(cell.replicas);

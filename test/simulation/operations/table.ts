@@ -3,7 +3,7 @@ import { crossProduct, rowsOf } from "../../support/tables.ts";
 import { scenario } from "../harness/scenario.ts";
 import { deploys } from "./deploys.ts";
 import { incidents } from "./incidents.ts";
-import { type Cell, type Job, Service } from "./service.ts";
+import { type Cell, Service } from "./service.ts";
 
 const recoveryMs = 120_000;
 const maxSilentStallMs = 60_000;
@@ -12,13 +12,11 @@ export const allCells: Cell[] = crossProduct<Cell>({
   event: rowsOf({ ...incidents, ...deploys }),
   replicas: [1, 3, 6],
   type: ["shared", "exclusive"],
-  hasAdmin: [false, true],
-  generation: ["0.15", "0.23"],
 });
 
 /** The configuration in which most events do the most harm. */
-export function isTypical({ replicas, type, hasAdmin, generation }: Cell): boolean {
-  return replicas === 3 && type === "shared" && !hasAdmin && generation === "0.15";
+export function isTypical({ replicas, type }: Cell): boolean {
+  return replicas === 3 && type === "shared";
 }
 
 const basicEvents = [
@@ -37,8 +35,8 @@ export function isBasic(cell: Cell): boolean {
 
 export function testCells(cells: Iterable<Cell>): void {
   for (const cell of cells) {
-    const { event, replicas, type, hasAdmin, generation } = cell;
-    scenario(`${event.name}: ${replicas} ${type}, ${generation}${hasAdmin ? ", admin" : ""}`, async (sim) => {
+    const { event, replicas, type } = cell;
+    scenario(`${event.name}: ${replicas} ${type}`, async (sim) => {
       const service = await Service.start(sim, cell);
       void service.setTraffic(10);
       await sim.sleep(750);
@@ -51,7 +49,7 @@ export function testCells(cells: Iterable<Cell>): void {
       const letterCount = await service.replay();
       await expectNoLoss(service);
       expectNoSilentStall(service);
-      if (event.isHealthy && excusedJobs(service).size === 0) {
+      if (event.isHealthy) {
         expect(
           service.processes.flatMap((app) => [...app.warnings().map(({ message }) => message), ...app.output]),
         ).toEqual([]);
@@ -70,22 +68,10 @@ async function expectRecovery(service: Service): Promise<void> {
   await service.until(() => service.replicas.every((replica) => replica.isReady()), recoveryMs);
 }
 
-/** Returns the jobs that the broker has skipped, if the event makes that unavoidable. */
-function excusedJobs({ cell, cluster, jobs }: Service): Set<Job | undefined> {
-  const losses = cluster.losses.filter(({ cause }) => cause === "lag-is-lost" && cell.event.exceedsBacklog?.(cell));
-  const payloads = losses.flatMap((loss) => loss.messages()).map(({ message }) => message.payload);
-  return new Set(payloads.map((payload) => jobs[JSON.parse(new TextDecoder().decode(payload)).total]));
-}
-
 async function expectNoLoss(service: Service): Promise<void> {
-  const excused = excusedJobs(service);
-  const due = service.jobs.filter((job) => job.isAccepted && !excused.has(job));
+  const due = service.jobs.filter((job) => job.isAccepted);
   const missing = () => due.filter(({ doneAt }) => !doneAt).map(({ number }) => number);
   await service.until(() => missing().length === 0, recoveryMs).catch(() => expect(missing(), "missing").toEqual([]));
-  if ([...excused].some((job) => !job?.doneAt)) {
-    const codes = [...service.processes, service.operator].flatMap((app) => app.warnings().map(({ code }) => code));
-    expect(codes.join(), "loss reports").toMatch(/MESSAGES_MISSED|BACKLOG_SUSPECT/);
-  }
 }
 
 /** A stall is a time in which no message is handled although one is waiting. */

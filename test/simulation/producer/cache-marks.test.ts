@@ -11,7 +11,7 @@ const topic = "/default/clicks";
 const owner = 2;
 
 async function start(sim: Simulation, options: Partial<ProducerOptions> = {}) {
-  const fixture = await setUp(sim, { generation: "0.15", brokers: 3, failoverMs: 120_000 });
+  const fixture = await setUp(sim, { brokers: 3, failoverMs: 120_000 });
   const { cluster, app } = fixture;
   await cluster.createTopic(topic, { partitions: options.partitions });
   await cluster.moveTopic(options.partitions ? `${topic}-part-0` : topic, owner);

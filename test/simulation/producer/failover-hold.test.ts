@@ -31,20 +31,17 @@ async function start(sim: Simulation, options: Partial<ProducerOptions> = {}, br
 }
 
 describe("after a failover", () => {
-  scenario.each(["0.15", "0.23"])(
-    "a consumer of a non-reliable topic misses nothing (Danube %s)",
-    async (sim, generation) => {
-      const { cluster, send, owner } = await start(sim, {}, { generation });
-      const handled: string[] = [];
-      // The consumer finds the new owner long after the producer.
-      const consumer = sim.spawn().connect({ backoff: () => 2_400 });
-      void (await consumer.subscribe({ topic, subscription: "billing" })).run(({ text }) => handled.push(text()));
-      await cluster.kill(owner);
-      await Promise.all(numberedTexts(20).map((text) => send(text)));
-      await sim.sleep(100);
-      expect(handled).toEqual(numberedTexts(20));
-    },
-  );
+  scenario("a consumer of a non-reliable topic misses nothing", async (sim) => {
+    const { cluster, send, owner } = await start(sim);
+    const handled: string[] = [];
+    // The consumer finds the new owner long after the producer.
+    const consumer = sim.spawn().connect({ backoff: () => 2_400 });
+    void (await consumer.subscribe({ topic, subscription: "billing" })).run(({ text }) => handled.push(text()));
+    await cluster.kill(owner);
+    await Promise.all(numberedTexts(20).map((text) => send(text)));
+    await sim.sleep(100);
+    expect(handled).toEqual(numberedTexts(20));
+  });
 
   scenario.each([
     [undefined, 3_000],

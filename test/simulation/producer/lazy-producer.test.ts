@@ -137,8 +137,8 @@ describe("a send that waits for the creation", () => {
     expect(stored()).toEqual([expected]);
   });
 
-  scenario("is encoded for the broker's version", async (sim) => {
-    const { app, lazy, stored } = await start(sim, { generation: "0.5" });
+  scenario("is encoded with its schema", async (sim) => {
+    const { app, lazy, stored } = await start(sim);
     await lazy({ topic: "/default/counts", schema: app.modules.int64("counts") as never }).send(42n);
     expect(stored("/default/counts")).toEqual(["42"]);
   });
@@ -322,14 +322,10 @@ scenario("a rejected creation fails the waiting sends, and the next send tries a
   expect(danube.status().counters).toMatchObject({ messagesFailed: 2, messagesAcknowledged: 1 });
 });
 
-scenario.slow.each([
-  ["0.15", undefined],
-  ["0.15", 2],
-  ["0.23", 2],
-])(
-  "a send that times out at any step leaves no half-created topic (Danube %s, partitions: %s)",
-  async (sim, generation, partitions) => {
-    const { app, admin, lazy } = await start(sim, { generation });
+scenario.slow.each([undefined, 2])(
+  "a send that times out at any step leaves no half-created topic (partitions: %s)",
+  async (sim, partitions) => {
+    const { app, admin, lazy } = await start(sim);
     for (let timeoutMs = 150; timeoutMs < 1_400; timeoutMs += 100) {
       const topic = `/default/new-${timeoutMs}-end`;
       const { send } = lazy({ topic, partitions, subscriptions: [{ name: "billing" }] }, app.connect());

@@ -18,8 +18,8 @@ const outcomeOf = (call: Promise<unknown>) =>
   );
 
 /** Puts partition `i` on broker `i % 3`. */
-async function start(sim: Simulation, generation: "0.15" | "0.23", partitions = 3) {
-  const fixture = await setUp(sim, { generation, brokers: 3, failoverMs });
+async function start(sim: Simulation, partitions = 3) {
+  const fixture = await setUp(sim, { brokers: 3, failoverMs });
   await fixture.cluster.createTopic(topic, { partitions });
   for (let i = 0; i < partitions; i++) {
     await fixture.cluster.moveTopic(partitionName(i), i % 3);
@@ -46,14 +46,14 @@ function startIsolate(sim: Simulation, urls: string[], api: string, partitions?:
 const sendToAll = (send: (payload: string, options: { key: string }) => Promise<unknown>) =>
   Promise.all(["0", "1", "2"].map((key) => outcomeOf(send("order", { key }))));
 
-describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
+describe("while one broker is down", () => {
   scenario.each([
     ["lazyProducer", 3, "warm"],
     ["lazyProducer", 3, "new"],
     ["lazyProducer", undefined, "warm"],
     ["createProducer", undefined, "new"],
   ])("a Worker's %s with %s partitions publishes to the others from a %s isolate", async (sim, api, count, age) => {
-    const { cluster } = await start(sim, generation);
+    const { cluster } = await start(sim);
     const publish = startIsolate(sim, cluster.urls, api, count);
     if (age === "warm") {
       expect(await publish()).toEqual(["ok", "ok", "ok"]);
@@ -74,7 +74,7 @@ describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
     [2, 3],
     [0, undefined],
   ])("a function starts while broker %i is down, with %s partitions", async (sim, broker, partitions) => {
-    const { cluster, app, danube } = await start(sim, generation);
+    const { cluster, app, danube } = await start(sim);
     await cluster.kill(broker);
     const { send } = app.modules.lazyProducer(danube, { ...options, partitions });
     const waiting = send("waiting", { key: String(broker), timeoutMs: 60_000 });
@@ -87,7 +87,7 @@ describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
 });
 
 scenario.slow("a function starts while a broker hangs", async (sim) => {
-  const { cluster, app, danube } = await start(sim, "0.15");
+  const { cluster, app, danube } = await start(sim);
   cluster.suspend(1);
   const { send, ready } = app.modules.lazyProducer(danube, { ...options, sendTimeoutMs: 12_000 });
   await ready();
@@ -97,7 +97,7 @@ scenario.slow("a function starts while a broker hangs", async (sim) => {
 });
 
 scenario.slow.each([1, 2])("a function starts while broker %i is down, beside similar names", async (sim, broker) => {
-  const { cluster, app, danube } = await start(sim, "0.15", 12);
+  const { cluster, app, danube } = await start(sim, 12);
   await cluster.moveTopic(partitionName(10), 0);
   await cluster.kill(broker);
   const { send, ready } = app.modules.lazyProducer(danube, { ...options, sendTimeoutMs: 8_000 });
@@ -106,7 +106,7 @@ scenario.slow.each([1, 2])("a function starts while broker %i is down, beside si
 });
 
 scenario.slow("a Worker's producer reports the dispatch although its first partition is down", async (sim) => {
-  const { cluster } = await start(sim, "0.15");
+  const { cluster } = await start(sim);
   await cluster.kill(0);
   const worker = sim.startWorker();
   const danube = worker.connect({ brokers: cluster.urls });
@@ -114,7 +114,7 @@ scenario.slow("a Worker's producer reports the dispatch although its first parti
 });
 
 scenario.slow("a function that may create its topic needs every partition, and the right count", async (sim) => {
-  const { cluster, app, danube } = await start(sim, "0.15");
+  const { cluster, app, danube } = await start(sim);
   const sendWith = (partitions: number) =>
     outcomeOf(app.modules.lazyProducer(danube, { ...options, create: undefined, partitions }).send("a", { key: "0" }));
   expect(await sendWith(2)).toBe("TOPIC_CONFLICT");
@@ -123,7 +123,7 @@ scenario.slow("a function that may create its topic needs every partition, and t
 });
 
 scenario.slow("a function whose owners are all down starts when the first one returns", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 5, failoverMs });
+  const { cluster, app, danube } = await setUp(sim, { brokers: 5, failoverMs });
   await cluster.createTopic(topic, { partitions: 2 });
   for (const i of [0, 1]) {
     await cluster.moveTopic(partitionName(i), 3 + i);
@@ -137,7 +137,7 @@ scenario.slow("a function whose owners are all down starts when the first one re
 });
 
 scenario.slow("a Worker keeps its producer through an outage, although the topic was once missing", async (sim) => {
-  const { cluster, admin } = await start(sim, "0.23");
+  const { cluster, admin } = await start(sim);
   const worker = sim.startWorker();
   const { send } = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), {
     ...options,
@@ -158,35 +158,24 @@ scenario.slow("a Worker keeps its producer through an outage, although the topic
   expect(cluster.calls("CreateProducer")).toBe(registrations);
 });
 
-scenario.slow("a function starts while a partition has no owner", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
-  await cluster.createTopic(topic, { dispatch: "non-reliable", partitions: 3 });
-  await cluster.unloadTopic(partitionName(1));
-  const { send } = app.modules.lazyProducer(danube, options);
-  expect(await sendToAll(send)).toEqual(["ok", "TIMEOUT", "ok"]);
-  await cluster.moveTopic(partitionName(1), 2);
-  await send("order", { key: "1", timeoutMs: 60_000 });
-  expect(cluster.messages(partitionName(1))).toHaveLength(1);
-});
-
 scenario("a function that starts during a move is ready once it has ended", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
+  const { cluster, app, danube } = await setUp(sim, { brokers: 3 });
   await cluster.createTopic(topic, { dispatch: "non-reliable", partitions: 3 });
-  await cluster.unloadTopic(partitionName(1));
+  const moved = cluster.unloadTopic(partitionName(1));
   const { send, ready } = app.modules.lazyProducer(danube, options);
-  await Promise.all([ready(), sim.sleep(500).then(() => cluster.moveTopic(partitionName(1), 2))]);
+  await Promise.all([ready(), moved]);
   expect(await outcomeOf(send("order", { key: "1", timeoutMs: 800 }))).toBe("ok");
 });
 
 scenario.slow("a function waits if the broker of its only partition is down", async (sim) => {
-  const { cluster, app, danube } = await start(sim, "0.15", 1);
+  const { cluster, app, danube } = await start(sim, 1);
   await cluster.kill(0);
   await app.modules.lazyProducer(danube, options).send("order", { key: "0", timeoutMs: 60_000 });
   expect(cluster.messages(partitionName(0))).toHaveLength(1);
 });
 
 scenario.slow("a postponed partition holds its first message until the consumers are back", async (sim) => {
-  const { cluster, app, danube } = await start(sim, "0.15");
+  const { cluster, app, danube } = await start(sim);
   await cluster.kill(1);
   await app.modules.lazyProducer(danube, options).send("order", { key: "1", timeoutMs: 60_000 });
   const found = app.events.findLast((event) => event.type === "owner-found" && event.topic === partitionName(1));
@@ -194,14 +183,14 @@ scenario.slow("a postponed partition holds its first message until the consumers
 });
 
 scenario.slow("a postponed partition is not recovering while no message needs it", async (sim) => {
-  const { cluster, app, danube } = await start(sim, "0.15");
+  const { cluster, app, danube } = await start(sim);
   await cluster.kill(1);
   await app.modules.lazyProducer(danube, options).send("order", { key: "0" });
   expect(danube.status().producers).toMatchObject([{ recovering: [] }]);
 });
 
 scenario.slow("a Durable Object's send does not wait for the backoff of an earlier one", async (sim) => {
-  const { cluster } = await start(sim, "0.23");
+  const { cluster } = await start(sim);
   const worker = sim.startWorker();
   const { send } = worker.modules.lazyProducer(
     worker.connect({ brokers: cluster.urls, backoff: () => 2_500 }),
@@ -220,7 +209,7 @@ scenario.slow("a Durable Object's send does not wait for the backoff of an earli
 });
 
 scenario.slow("a partial start is not stored in an external cache", async (sim) => {
-  const { cluster, app } = await start(sim, "0.15");
+  const { cluster, app } = await start(sim);
   const store = new Map<string, string>();
   const cache = app.modules.cacheIn({ get: (key) => store.get(key), put: (key, value) => store.set(key, value) });
   await cluster.kill(0);
@@ -232,20 +221,20 @@ scenario.slow.each<[string, (danube: Danube) => Promise<unknown>]>([
   ["createProducer", (danube) => danube.createProducer(options)],
   ["createRequester", (danube) => danube.createRequester({ topic })],
 ])("%s needs every partition", async (sim, _, create) => {
-  const { cluster, app } = await start(sim, "0.15");
+  const { cluster, app } = await start(sim);
   await cluster.kill(1);
   expect(await outcomeOf(create(app.connect({ createTimeoutMs: 5_000 })))).toBe("TIMEOUT");
 });
 
 scenario.slow("a lazy producer needs a partition whose unreachable owner is not listed", async (sim) => {
-  const { cluster, app } = await start(sim, "0.15");
+  const { cluster, app } = await start(sim);
   await cluster.kill(1);
   const { send } = app.modules.lazyProducer(app.connect({ brokers: cluster.urls.slice(0, 1) }), options);
   expect(await outcomeOf(send("order", { key: "0" }))).toBe("TIMEOUT");
 });
 
 scenario.slow("a Worker follows a move although its timeout is too short for a registration", async (sim) => {
-  const { cluster } = await start(sim, "0.23");
+  const { cluster } = await start(sim);
   const publish = startIsolate(sim, cluster.urls, "lazyProducer", 3, 400);
   await publish(20_000);
   await cluster.moveTopic(partitionName(1), 2);
@@ -258,7 +247,7 @@ scenario.slow("a Worker follows a move although its timeout is too short for a r
 
 describe("a Worker whose timeout is too short for a registration", () => {
   async function startDistant(sim: Simulation, api = "createProducer") {
-    const { cluster } = await start(sim, "0.23", 6);
+    const { cluster } = await start(sim, 6);
     const publish = startIsolate(sim, cluster.urls, api, 6, 150);
     await publish(20_000);
     async function publishEach(keys: string[]): Promise<string[]> {
@@ -307,7 +296,7 @@ describe("a Worker whose timeout is too short for a registration", () => {
 });
 
 scenario.slow("a Worker notices that its topic was recreated with fewer partitions", async (sim) => {
-  const { cluster, admin } = await start(sim, "0.23");
+  const { cluster, admin } = await start(sim);
   const worker = sim.startWorker();
   const lazy = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic, create: false });
   const publish = () => outcomeOf(worker.request(() => lazy.send("order")));
@@ -323,7 +312,7 @@ scenario.slow("a Worker notices that its topic was recreated with fewer partitio
 });
 
 scenario.slow("a running requester reaches the other partitions", async (sim) => {
-  const { cluster, danube } = await start(sim, "0.23");
+  const { cluster, danube } = await start(sim);
   await cluster.createTopic("/default/_replies");
   await cluster.moveTopic("/default/_replies", 0);
   const service = await sim.spawn().connect().subscribe({ topic, subscription: "service" });
@@ -337,7 +326,7 @@ scenario.slow("a running requester reaches the other partitions", async (sim) =>
 });
 
 scenario.slow("a running NestJS client emits to the other partitions", async (sim) => {
-  const { cluster, app } = await start(sim, "0.23");
+  const { cluster, app } = await start(sim);
   const { DanubeClient } = await app.modules.importNest();
   const client = new DanubeClient({ brokers: cluster.urls, onEvent() {}, sendTimeoutMs: 3_000 });
   const emitAll = () => Promise.all([0, 1, 2].map(() => outcomeOf(lastValueFrom(client.emit(topic, "order")))));
@@ -349,7 +338,7 @@ scenario.slow("a running NestJS client emits to the other partitions", async (si
 });
 
 scenario.slow("a running consumer dead-letters to the other partitions", async (sim) => {
-  const { cluster, danube } = await start(sim, "0.23");
+  const { cluster, danube } = await start(sim);
   const source = "/default/jobs";
   await cluster.createTopic(source);
   await cluster.moveTopic(source, 0);

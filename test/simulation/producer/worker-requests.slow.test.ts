@@ -15,22 +15,22 @@ const events = ["a new topic", "a restart", "a move", "a hung broker", "a deleti
 const callers = ["waits", "times out", "aborts by signal", "ends its request"] as const;
 
 const producers = [
-  { api: "lazyProducer", generation: "0.15", partitions: undefined },
-  { api: "lazyProducer", generation: "0.23", partitions: 3 },
-  { api: "createProducer", generation: "0.15", partitions: undefined },
-  { api: "createProducer", generation: "0.15", partitions: 3 },
+  { api: "lazyProducer", partitions: undefined },
+  { api: "lazyProducer", partitions: 3 },
+  { api: "createProducer", partitions: undefined },
+  { api: "createProducer", partitions: 3 },
 ] as const;
 const cells = pairwise({ producer: producers, event: events, caller: callers });
 
-describe.each(producers)("$api on Danube $generation, partitions: $partitions", (producer) => {
-  const { api, generation, partitions } = producer;
+describe.each(producers)("$api, partitions: $partitions", (producer) => {
+  const { api, partitions } = producer;
   const options = { topic, partitions, subscriptions };
   const firstPartition = partitions ? `${topic}-part-0` : topic;
 
   scenario.each(
     cells.filter((cell) => cell.producer === producer).map(({ event, caller }) => [event, caller] as const),
   )("a Worker publishes after %s if each caller %s", async (sim, event, caller) => {
-    const { cluster, danube, admin } = await setUp(sim, { ...clusterOptions, generation });
+    const { cluster, danube, admin } = await setUp(sim, clusterOptions);
     const outcomes = new Map<string, string | undefined>();
 
     function startIsolate() {
@@ -89,8 +89,8 @@ describe.each(producers)("$api on Danube $generation, partitions: $partitions", 
   });
 });
 
-scenario.each(["0.15", "0.23"])("cold requests create a subscription once (Danube %s)", async (sim, generation) => {
-  const { cluster, danube } = await setUp(sim, { ...clusterOptions, generation });
+scenario("cold requests create a subscription once", async (sim) => {
+  const { cluster, danube } = await setUp(sim, clusterOptions);
   const worker = sim.startWorker({ rttMs: 20 });
   const { send } = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic, subscriptions });
   cluster.fault({ rpc: "Subscribe", delayMs: 2_000 });
@@ -101,7 +101,7 @@ scenario.each(["0.15", "0.23"])("cold requests create a subscription once (Danub
 });
 
 scenario("without waitUntil, a request that ends during its Subscribe delays the next by 10 s at most", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+  const { cluster, danube } = await setUp(sim);
   const worker = sim.startWorker();
   worker.hasWaitUntil = false;
   const { send } = worker.modules.lazyProducer(worker.connect({ brokers: cluster.urls }), { topic, subscriptions });
@@ -112,7 +112,7 @@ scenario("without waitUntil, a request that ends during its Subscribe delays the
 });
 
 scenario("a request that aborts its creation of a topic does not leave the topic without an owner", async (sim) => {
-  const { cluster } = await setUp(sim, { brokers: 3, generation: "0.15", faults: ["canceled-creation-orphans-topic"] });
+  const { cluster } = await setUp(sim, { brokers: 3, faults: ["canceled-creation-orphans-topic"] });
   const worker = sim.startWorker({ rttMs: 2 });
   const danube = worker.connect({ brokers: cluster.urls });
   for (let ms = 10; ms < 40; ms++) {
@@ -143,7 +143,7 @@ scenario("a producer with create: false adopts a recreated topic after one faile
 scenario.each([0, 200, 400, 600, 800])(
   "every request waits for the subscriptions that another client is creating (%i ms after the topic is loaded)",
   async (sim, lateMs) => {
-    const { cluster, danube } = await setUp(sim, { brokers: 3, generation: "0.15" });
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
     const options = { topic, partitions: 3, subscriptions };
     const worker = sim.startWorker({ rttMs: 2 });
     const client = worker.connect({ brokers: cluster.urls });
@@ -164,7 +164,7 @@ scenario.each([0, 200, 400, 600, 800])(
 );
 
 scenario("a request needs one call for a partition that an earlier request has checked", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { brokers: 3, generation: "0.15" });
+  const { cluster, danube } = await setUp(sim, { brokers: 3 });
   const options = { topic, partitions: 3, subscriptions };
   await danube.createProducer(options);
   const worker = sim.startWorker();
