@@ -16,7 +16,7 @@ export function createEventReporter(
   let isReported = false;
   return (event) => {
     // A user who ends a command wants no more messages.
-    if (detailsOf(event).lostAtClose === "messages") {
+    if (detailsOf(event).lostAtClose) {
       return;
     }
     if (event.type === "connected") {

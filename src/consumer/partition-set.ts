@@ -17,7 +17,7 @@ import type { AckTimeouts } from "./ack-timeouts.ts";
 import { deadLetterSubscription } from "./dead-letters/letter-topic.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { Outage } from "./outage.ts";
-import { isBlocked, type PartitionConsumer } from "./partition/interfaces.ts";
+import type { PartitionConsumer } from "./partition/interfaces.ts";
 import { setStartPosition, startAtBeginning } from "./provisioning/start-position.ts";
 import type { TemporarySubscription } from "./provisioning/temporary-subscription.ts";
 
@@ -134,12 +134,12 @@ export class PartitionSet {
     return this.#consumers.flatMap(({ consumer, isAdding }) => (isAdding ? [] : consumer));
   }
 
-  /** Returns the outages by partition name. A blocked subscription is omitted, because it reports a suspicion. */
+  /** Returns the outages by partition name. */
   outages(): Map<string, Outage> {
     const outages = new Map(this.#openFailures);
     for (const { consumer } of this.#consumers) {
       const outage = consumer.outage();
-      if (outage && !isBlocked(consumer)) {
+      if (outage) {
         const { topic } = consumer.status();
         outages.set(topic, { ...outage, since: outages.get(topic)?.since ?? outage.since });
       }

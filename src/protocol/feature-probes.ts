@@ -1,9 +1,6 @@
-import { createProducer, DispatchStrategy, ProducerAccessMode } from "../../gen/danube/danube_api_wire.ts";
 import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
 import type { Target } from "../cluster/connections/connection-pool.ts";
-import { decodeErrorPattern, dispatchMismatchPattern } from "../cluster/errors/error-table.ts";
-import { hasLoaded } from "../cluster/operations/log-queries.ts";
-import type { DispatchState } from "../cluster/topics/dispatch.ts";
+import { decodeErrorPattern } from "../cluster/errors/error-table.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import { isHttpFailure } from "../transport/grpc/status.ts";
 import * as Code from "../wire/code.ts";
@@ -53,48 +50,5 @@ export async function supportsExtendVisibility(
       return status === Code.InvalidArgument;
     }
     throw reason;
-  }
-}
-
-/** A subject name that never exists in a schema registry. */
-const missingSubject = "danube-js: no schema";
-
-/**
- * Asks the owner for a topic's dispatch. No consumer call returns it, so this function requests a reliable producer with
- * a nonexistent schema. Brokers check the dispatch first. A reliable topic then rejects the schema if it has a subject,
- * and otherwise registers the producer, which shares the default producers' name. Never rejects. The result is
- * `"unknown"` without a response, without the permission to produce, and on Danube 0.5 and earlier.
- *
- * @param isConfirmed Whether `target` has just been found to serve the topic. Otherwise, a lookup comes first, because
- * the request would create a missing topic, and could make a former owner reclaim it.
- */
-export async function queryDispatch(
-  brokers: BrokerClient,
-  target: Target,
-  topicName: string,
-  options: CallOptions,
-  isConfirmed: boolean,
-): Promise<DispatchState> {
-  const request = {
-    producerName: "danube-js",
-    topicName,
-    producerAccessMode: ProducerAccessMode.Shared,
-    dispatchStrategy: DispatchStrategy.Reliable,
-    // Danube 0.5 would accept any subject as a schema. Setting the version makes the request fail there, because 0.5
-    // decodes that field as the schema definition.
-    schemaRef: { subject: missingSubject, pinnedVersion: 1 },
-  };
-  try {
-    if (isConfirmed || (await hasLoaded((rpc, query) => brokers.unary(target, rpc, query, options), topicName))) {
-      await brokers.unary(target, createProducer, request, options);
-      return "reliable";
-    }
-    return "unknown";
-  } catch (reason) {
-    const response = isStatusFailure(reason) ? reason.message : "";
-    if (dispatchMismatchPattern.test(response)) {
-      return "non-reliable";
-    }
-    return response.includes(missingSubject) || /^Producer limit/.test(response) ? "reliable" : "unknown";
   }
 }

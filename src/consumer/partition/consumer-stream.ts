@@ -7,20 +7,17 @@ import {
 } from "../../cluster/connections/broker-stream.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { NotFound } from "../../wire/code.ts";
 import { type DeliveredMessage, receiveMessages } from "../../wire/delivered-message.ts";
 
 /** The time a broker needs to notice that a stream has ended. */
 export const streamEndDelayMs = 50;
 
 export type StreamEnd =
-  /** The broker ended the stream, because another consumer took over or the topic is moving. */
+  /** The broker ended the stream, because another consumer took over or closed, or the topic is moving. */
   | { kind: "ended" }
   | { kind: "failed"; reason: unknown }
-  /** The broker no longer recognizes the consumer. `mayBeProbe` is set if a standby's probe would look the same. */
-  | { kind: "moved"; mayBeProbe?: boolean }
-  /** The same consumer should open a new stream. `after` marks a suspension, which `flush` does not wait for. */
-  | { kind: "renew"; after?: AbortSignal }
+  /** The broker no longer recognizes the consumer. */
+  | { kind: "moved" }
   /** The consumer should resubscribe. If the `after` signal is set, the consumer first waits for it to abort. */
   | { kind: "resubscribe"; after?: AbortSignal }
   /** A standby consumer had to resubscribe and is yielding the stream to the active consumer. */
@@ -66,11 +63,6 @@ export function openConsumerStream(
       cancel: () => stream.end({ kind: "ended" }),
     };
   });
-}
-
-/** Whether the broker does not know the consumer, or does not serve the topic. */
-export function isNotFound(reason: unknown): boolean {
-  return reason instanceof CallFailure && reason.status === NotFound;
 }
 
 type PendingOpen = { resolve(stream: ConsumerStream): void; reject(reason: unknown): void };

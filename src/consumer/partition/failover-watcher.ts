@@ -5,8 +5,8 @@ import { ownerPollDelayMs } from "../../cluster/routing/owner-poll.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { delay } from "../../lib/timers.ts";
+import { classifyConsumerError } from "../../provisioning/subscribe-errors.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
-import { classifyConsumerError } from "../errors.ts";
 import type { SessionView } from "./interfaces.ts";
 
 /**

@@ -2,18 +2,15 @@ import { now } from "../../lib/time.ts";
 import type { Delivery } from "../delivery.ts";
 import type { LeaseResult } from "./extend-visibility.ts";
 
+export const defaultAckTimeoutMs = 30_000;
+
 /**
- * Extends the ack timeout of messages that take a long time to process. When the timeout (30 s by default) expires, the
- * broker redelivers the message and counts a failure. Danube 0.17 or later can extend the timeout per message. Support
- * is detected from the first response and cached only per stream, because an upgrade or a proxy may put a different
- * broker behind the same URL.
+ * Extends the ack timeout of messages that take a long time to process. When the timeout expires, the broker redelivers
+ * the message and counts a failure.
  */
 export interface Leases {
-  /**
-   * Called several times per second with the current stream's unacknowledged messages. Extends the leases that are due.
-   * Returns whether any lease is about to expire on a broker that does not support extensions.
-   */
-  tick(unacked: readonly Delivery[]): boolean;
+  /** Called several times per second with the current stream's unacknowledged messages. Extends the leases that are due. */
+  tick(unacked: readonly Delivery[]): void;
   onNewStream(): void;
   /** Whether the lease may have expired, in which case the broker may ignore an acknowledgement. */
   isExpired(delivery: Delivery): boolean;
@@ -31,12 +28,11 @@ export interface LeasesOptions {
 /**
  * The extension schedule, in fractions of the ack timeout. With a 30 s timeout, the first extension is requested after
  * 20 s, and further ones at intervals of 40 s, 80 s and then 120 s. Each extension lasts 10 s beyond the next request,
- * which leaves time for retries. A lease with 5 s left counts as expiring.
+ * which leaves time for retries.
  */
 const firstExtensionRatio = 2 / 3;
 const maxIntervalRatio = 4;
 const retryMarginRatio = 1 / 3;
-const expiringRatio = 1 / 6;
 /** Maximum number of concurrent extension requests. Up to 10,000 leases may become due at the same time. */
 const maxConcurrentCalls = 64;
 const initialRetryMs = 250;
@@ -55,7 +51,7 @@ interface Lease {
 export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): Leases {
   const leases = new WeakMap<Delivery, Lease>();
   /** Per-stream state. `due` yields the messages that were due at the latest tick and still need an extension. */
-  let stream: { isSupported?: boolean; due?: Iterator<Delivery> } = {};
+  let stream: { due?: Iterator<Delivery> } = {};
   let callsInFlight = 0;
 
   function leaseOf(delivery: Delivery): Lease {
@@ -69,8 +65,7 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
   }
 
   function extendDueLeases(): void {
-    // Send one request at a time until the broker is known to support extensions.
-    while (stream.isSupported !== false && callsInFlight < (stream.isSupported ? maxConcurrentCalls : 1)) {
+    while (callsInFlight < maxConcurrentCalls) {
       const delivery = stream.due?.next().value;
       if (!delivery) {
         return;
@@ -91,8 +86,7 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
     const response = await extend(delivery, extensionMs).catch(() => undefined);
     callsInFlight--;
     if (response === "extended") {
-      // Danube 0.17 adds the extension to the remaining time, but later versions may count it from the time of the
-      // request. Assume the earlier of the two deadlines. An expired lease stays expired.
+      // The extension counts at least from the time of the request. An expired lease stays expired.
       if (requestedAt < lease.expiresAt) {
         lease.expiresAt = Math.max(lease.expiresAt, requestedAt + extensionMs);
       }
@@ -101,11 +95,8 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
       lease.retries = 0;
     } else if (response === "gone") {
       lease.expiresAt = requestedAt;
-    } else {
+    } else if (!response) {
       lease.extendAt = now() + Math.min(initialRetryMs * 2 ** lease.retries++, maxRetryMs);
-    }
-    if (response) {
-      requestStream.isSupported = response !== "unsupported";
     }
     if (response === "gone" && requestStream === stream && delivery.deliveredAt === lease.deliveredAt) {
       onGone(delivery);
@@ -118,8 +109,6 @@ export function createLeases({ ackTimeoutMs, extend, onGone }: LeasesOptions): L
       const currentTime = now();
       stream.due = unacked.filter((delivery) => currentTime >= leaseOf(delivery).extendAt).values();
       extendDueLeases();
-      const isExpiring = ({ expiresAt }: Lease) => expiresAt - currentTime <= expiringRatio * ackTimeoutMs;
-      return stream.isSupported === false && unacked.map(leaseOf).some(isExpiring);
     },
     onNewStream() {
       stream = {};

@@ -5,22 +5,17 @@ import type { ConsumerStream } from "./consumer-stream.ts";
 import type { DispatchDetector } from "./dispatch-detector.ts";
 import { reportIfDropped } from "./dropped-messages.ts";
 import type { SessionView } from "./interfaces.ts";
-import { createLeases } from "./leases.ts";
+import { createLeases, defaultAckTimeoutMs } from "./leases.ts";
 import { Ledger, type LedgerListener } from "./ledger.ts";
-import { LossThrottle, skippedBacklogAdvice } from "./loss-reports.ts";
+import { LossThrottle, republishAdvice } from "./loss-reports.ts";
 import { type GapListener, OffsetGaps } from "./offset-gaps.ts";
-import type { Workaround } from "./workarounds/workaround.ts";
 
 type MessageState = NonNullable<SessionView["messages"]>;
 
-/** Connects the ledger of a session with its leases, its workarounds and its driver. */
-export function createMessageState(
-  session: SessionView,
-  workarounds: readonly Workaround[],
-  detector: DispatchDetector,
-): MessageState {
+/** Connects the ledger of a session with its leases and its driver. */
+export function createMessageState(session: SessionView, detector: DispatchDetector): MessageState {
   const { options, driver, closing } = session;
-  const { topicName, type, listener, ackTimeoutMs = 30_000 } = options;
+  const { topicName, type, listener, ackTimeoutMs = defaultAckTimeoutMs } = options;
   const stream = () => session.stream as ConsumerStream;
 
   let isLossUncertain = false;
@@ -28,16 +23,15 @@ export function createMessageState(
     const caveat = isLossUncertain ? "unless another replica took over while this one was disconnected, " : "";
     isLossUncertain = false;
     const problem = `${caveat}the broker skipped ${loss.count} message(s) of subscription ${options.subscription} on ${topicName}`;
-    const oldBrokerCase = "a disconnected or lagging consumer";
-    const newBrokerCase = "expired and canceled messages";
-    const cause = `Danube 0.16 and earlier retain only the newest 256 messages for ${oldBrokerCase}, and later versions skip ${newBrokerCase}`;
-    const condition = options.recoversGaps ? "unless a topic move recovers them (see status().missed), " : "";
-    driver.events.warn("MESSAGES_MISSED", `${problem} (${cause}); ${condition}${skippedBacklogAdvice(loss)}`);
+    driver.events.warn(
+      "MESSAGES_MISSED",
+      `${problem} (they may have expired or been canceled); ${republishAdvice(loss)}`,
+    );
   });
   const gapListener: GapListener = {
     onMissed(loss, isUncertain) {
       isLossUncertain ||= isUncertain;
-      listener.onEvent?.({ type: "missed", count: loss.count, isGap: true });
+      listener.onEvent?.({ type: "missed", count: loss.count });
       losses.add(loss);
     },
     onRecovered: (count) => listener.onEvent?.({ type: "missed", count: -count }),
@@ -45,7 +39,6 @@ export function createMessageState(
   const gaps = isSingleConsumer(type) ? new OffsetGaps(gapListener) : undefined;
   const leases = createLeases({
     ackTimeoutMs,
-    // A blocked subscription keeps the request in its queue, which the retries after a short timeout would fill.
     async extend({ message }, ms) {
       const { owner } = stream();
       const result = await closing.withSignal((signal) => driver.extend(owner, message, ms, { signal, timeoutMs: ms }));
@@ -62,7 +55,7 @@ export function createMessageState(
         !delivery.isHandled &&
         !continueIfExpired(delivery, driver.events)
       ) {
-        session.markLost(true, [delivery]);
+        session.markLost([delivery]);
       }
     },
   });
@@ -73,25 +66,21 @@ export function createMessageState(
         const problem = `paused reading from ${topicName}: 64 MiB of messages are waiting to be handled`;
         driver.events.warn(
           "SUBSCRIPTION_BEHIND",
-          `${problem}; the topic's producers will block until the consumer catches up`,
+          `${problem}; the broker keeps the others until the consumer catches up`,
         );
       }
       listener.onDelivery(delivery);
     },
     onSettled: (delivery) => listener.onSettled?.(delivery),
-    shouldDelayAck: (delivery) => workarounds.some((workaround) => workaround.shouldDelayAck?.(delivery, ledger)),
     acknowledge(delivery) {
       driver.acknowledge(stream().owner, delivery.message, listener.onAckConfirmed?.bind(listener, delivery));
       return !stream().result && !leases.isExpired(delivery);
     },
     isLeased: (delivery) => !closing.isEnded && (stream().result ? undefined : !leases.isExpired(delivery)),
-    onAbandoned: (delivery) => session.markLost(true, [delivery]),
+    onAbandoned: (delivery) => session.markLost([delivery]),
     onLostDiscarded: () => void reportIfDropped(session, "takeover", 1),
     resolveDispatch: (signal, target) => session.resolveDispatch(signal, target),
     brokerUrl: () => stream().owner.brokerUrl,
-    // Both calls were added in the same release.
-    supportsSeek: () =>
-      closing.withSignal((signal) => driver.supports(stream().owner, "ExtendVisibility", signal)).catch(() => true),
     onCapacity: (bytes) => stream().call?.release(bytes),
   };
   const ledger = new Ledger(options, ledgerListener, detector);

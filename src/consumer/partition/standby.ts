@@ -27,6 +27,8 @@ export interface StreamContention {
   readonly ageMs: number;
   /** Number of consecutive streams lost shortly after opening, including this one. */
   readonly losses: number;
+  /** Whether the broker responds, and still knows the consumer. */
+  isKnown(): Promise<boolean>;
   /**
    * Opens the stream, or resolves with `undefined` on failure. If another consumer is active, that consumer reclaims
    * the stream immediately, without interrupting its handlers.
@@ -34,8 +36,8 @@ export interface StreamContention {
   takeStream(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
   /** Gives up messages that have arrived on a stream from `takeStream`. */
   discard(messages: readonly DeliveredMessage[]): void;
-  /** Yields to another consumer that is, or appears to be, active. */
-  concede(isCertain: boolean): void;
+  /** Yields to another consumer that is active. */
+  concede(): void;
   /** Called whenever a standby finds that another consumer is still active. */
   onOtherConsumer(): void;
 }
@@ -54,69 +56,68 @@ const takeoverJitterMs = 2_000;
 const withJitter = (ms: number) => ms * (0.5 + Math.random());
 
 /**
- * Waits until the session should reopen its stream. Resolves with whether the broker still knew the session's consumer.
+ * Why a session should reopen its stream:
+ *
+ * - `"vacant"`: the owner has kept reporting that no consumer is connected.
+ * - `"unknown"`: the broker does not respond, or no longer knows the consumer.
+ * - `"uncertain"`: another consumer may still be active.
  */
-export async function standBy(driver: Driver, contention: StreamContention): Promise<boolean> {
-  const { consumer, signal } = contention;
-  const isConnected = () => driver.isConnected(consumer.owner, signal);
-  const isKnown = () => driver.isAlive(consumer, signal).catch(() => false);
+export type StandbyOutcome = "vacant" | "unknown" | "uncertain";
+
+/** Waits until the session should reopen its stream. */
+export async function standBy(driver: Driver, contention: StreamContention): Promise<StandbyOutcome> {
+  const isConnected = () => driver.isConnected(contention.consumer.owner, contention.signal);
   const response = await isConnected().catch(() => "none");
-  if (response === "none" || !((await isKnown()) || contention.isStandby)) {
-    return false;
+  if (response === "none" || !((await contention.isKnown()) || contention.isStandby)) {
+    return "unknown";
   }
-  // If the query fails, the other consumer may still be active. Stop waiting only if the broker no longer knows this
-  // session's consumer.
-  const isOpen = async () => (await isConnected().catch(() => undefined)) ?? (await isKnown());
-  await (response === undefined
-    ? standByWithProbes(driver, contention, isKnown)
-    : waitWhileConnected(contention, isOpen));
-  return true;
+  if (response !== undefined) {
+    return waitWhileConnected(contention, () => isConnected().catch(() => undefined));
+  }
+  await standByWithProbes(driver, contention);
+  return "uncertain";
 }
 
-/**
- * Waits on standby while the broker reports an open stream. For brokers whose report may be wrong, the `hasReader`
- * callback verifies that a consumer is really reading. The callback receives how long the stream was previously
- * reported closed, and whether the session has conceded with certainty.
- */
-export async function waitWhileConnected(
-  { isStandby, mayBeTaken, concede, onOtherConsumer, signal }: StreamContention,
-  isOpen: () => Promise<boolean | undefined>,
-  hasReader?: (closedMs: number, isCertain: boolean) => Promise<boolean>,
-): Promise<void> {
+/** Waits on standby while the broker reports an open stream. */
+async function waitWhileConnected(
+  { isStandby, mayBeTaken, isKnown, concede, onOtherConsumer, signal }: StreamContention,
+  isConnected: () => Promise<boolean | undefined>,
+): Promise<StandbyOutcome> {
   const startedAt = now();
   const takeoverAfterMs = takeoverDelayMs + takeoverJitterMs * Math.random();
   let hasConceded = isStandby;
-  let isCertain = isStandby;
   let closedMs = 0;
+  let hasQueryFailed = false;
   while (!signal.aborted) {
-    if (!(await isOpen())) {
+    const response = await isConnected();
+    // If the query fails, the other consumer may be active for as long as the broker knows their common ID.
+    if (!(response ?? (await isKnown()))) {
       closedMs += pollMs;
+      hasQueryFailed ||= response === undefined;
       // A consumer briefly has no stream just after it subscribes.
-      const isOpening = !hasReader && mayBeTaken && now() - startedAt < reclaimTimeoutMs;
-      if (hasConceded ? closedMs >= (isCertain ? takeoverAfterMs : reclaimTimeoutMs) : !isOpening) {
-        return;
+      const isOpening = mayBeTaken && now() - startedAt < reclaimTimeoutMs;
+      if (hasConceded ? closedMs >= takeoverAfterMs : !isOpening) {
+        return hasQueryFailed ? "uncertain" : "vacant";
       }
     } else if (mayBeTaken) {
       if (!hasConceded && now() - startedAt >= maxProbeHoldMs) {
         hasConceded = true;
-        concede(false);
-      }
-      if ((!hasReader || (await hasReader(closedMs, isCertain))) && hasConceded && !isCertain) {
-        isCertain = true;
-        concede(true);
+        concede();
       }
       // An earlier or shorter stream may belong to a standby that is following the topic.
-      if (isCertain && closedMs === 0 && now() - startedAt >= takeoverDelayMs) {
+      if (hasConceded && closedMs === 0 && now() - startedAt >= takeoverDelayMs) {
         onOtherConsumer();
       }
       closedMs = 0;
+      hasQueryFailed = false;
     } else if (!isStandby || now() - startedAt >= takeoverDelayMs) {
       // If the network drops packets, the broker considers a dead stream open until the next write to that stream.
-      return;
+      break;
     }
     // Poll frequently at first, because a probing consumer holds the stream only briefly.
     await sleep(hasConceded ? pollMs : Math.max(streamEndDelayMs, (now() - startedAt) / 4), signal);
   }
+  return "uncertain";
 }
 
 /**
@@ -143,12 +144,8 @@ const longJobProbeIntervalMs = 300_000;
  * Standby logic for clients that lack the ManageTopic permission. Such clients can only query whether the consumer
  * exists.
  */
-async function standByWithProbes(
-  driver: Driver,
-  contention: StreamContention,
-  isKnown: () => Promise<boolean>,
-): Promise<void> {
-  const { consumer, isStandby, mayBeTaken, ageMs, losses, concede, takeStream, signal } = contention;
+async function standByWithProbes(driver: Driver, contention: StreamContention): Promise<void> {
+  const { consumer, isStandby, mayBeTaken, ageMs, losses, isKnown, concede, takeStream, signal } = contention;
   if (!isStandby) {
     if (losses <= (ageMs < newConsumerAgeMs ? maxReclaimsWhenNew : maxReclaims)) {
       return sleep(ageMs < newConsumerAgeMs || losses < maxReclaims ? 0 : withJitter(finalReclaimDelayMs), signal);
@@ -156,14 +153,14 @@ async function standByWithProbes(
     if (!mayBeTaken) {
       return sleep(reclaimTimeoutMs, signal);
     }
-    concede(true);
+    concede();
   }
   let lastProbeAt = now();
   let nextProbeAt = now() + withJitter(firstProbeDelayMs);
   let probedMessage: DeliveredMessage | undefined;
   const takeoverAfterMs = takeoverDelayMs + takeoverJitterMs * Math.random();
-  // If the broker still does not know the consumer after `takeoverAfterMs`, the topic has moved and the active consumer
-  // has followed it.
+  // If the broker still does not know the consumer after `takeoverAfterMs`, the active consumer has closed it, or has
+  // followed the topic to another broker.
   for (let unknownMs = 0; unknownMs < takeoverAfterMs && !signal.aborted;) {
     await sleep(pollMs, signal);
     unknownMs = (await isKnown()) ? 0 : unknownMs + pollMs;

@@ -8,8 +8,8 @@ import type { SessionView } from "./interfaces.ts";
 const maxSilenceMs = 1_000;
 
 /**
- * Replaces the stream of a non-reliable topic. Canceling the previous stream would lose its messages in flight, so it
- * is read until the broker ends it. Meanwhile, the messages of the new stream are buffered to preserve the order.
+ * Replaces a stream whose messages the next one does not repeat. Canceling it would lose those in flight, so it is read
+ * until the broker ends it. Meanwhile, the messages of the new stream are buffered to preserve the order.
  */
 export async function handOver(
   session: SessionView & Required<ConsumerStreamListener>,
@@ -28,7 +28,7 @@ export async function handOver(
   while (!previous.result && !signal.aborted && silentMs() < maxSilenceMs) {
     await sleep(streamEndDelayMs, signal);
   }
-  previous.end({ kind: "renew" });
+  previous.end({ kind: "resubscribe" });
   if (signal.aborted) {
     next.end({ kind: "ended" });
     return next;
@@ -36,7 +36,7 @@ export async function handOver(
   if (previous.result?.kind !== "ended" && buffered.length === 0) {
     // The broker may be blocked in a write to the previous stream. When that write fails, it deactivates the consumer
     // until another stream opens.
-    next.end({ kind: "renew" });
+    next.end({ kind: "resubscribe" });
   }
   isDraining = false;
   session.onOpen(next);

@@ -4,12 +4,12 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import { partitionName } from "../../cluster/names/topic-name.ts";
 import { findLayout } from "../../cluster/operations/find-layout.ts";
+import { queryDispatch } from "../../cluster/operations/query-dispatch.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import { reliableTopicAdvice } from "../../producer/setup/registration.ts";
-import { queryDispatch } from "../../protocol/feature-probes.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import type { PartitionOptions } from "../partition/interfaces.ts";
 
@@ -67,9 +67,9 @@ export async function checkDeadLetterTopic(
 
 async function isNonReliable(
   { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
-  { topic, target, assigned, isAuthoritative }: Owner,
+  { topic, target, assigned }: Owner,
   signal: AbortSignal,
 ): Promise<boolean> {
   const limits = { timeoutMs, signal };
-  return assigned && (await queryDispatch(brokers, target, topic, limits, isAuthoritative)) === "non-reliable";
+  return assigned && (await queryDispatch(brokers, target, topic, limits)) === "non-reliable";
 }

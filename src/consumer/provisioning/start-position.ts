@@ -2,11 +2,11 @@ import { type Position, partitionedOffsetError, seek } from "../../admin/seek.ts
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Target } from "../../cluster/connections/connection-pool.ts";
 import { type FeatureRequirement, isUnavailableFeature, queryOwner } from "../../cluster/operations/admin-query.ts";
+import { queryDispatch } from "../../cluster/operations/query-dispatch.ts";
 import { fetchSubscriptionRecord, hasStoredCursor } from "../../cluster/operations/topic-admin.ts";
 import { forgetSubscription } from "../../cluster/topics/subscription-epochs.ts";
 import { DanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
-import { queryDispatch } from "../../protocol/feature-probes.ts";
 import type { RpcInvoker } from "../../wire/rpc.ts";
 
 const apiHint = " or createProducer({ subscriptions })";
@@ -37,7 +37,7 @@ export async function setStartPosition(
   const { brokers, events, attemptTimeoutMs: timeoutMs } = cluster;
   await queryOwner(cluster, feature, name, signal, async (query, target) => {
     const isNew = await isCertainlyNew(query, name, subscription);
-    if ((await queryDispatch(brokers, target, name, { timeoutMs, signal }, true)) === "non-reliable") {
+    if ((await queryDispatch(brokers, target, name, { timeoutMs, signal })) === "non-reliable") {
       throw withDetails(
         new DanubeError("DISPATCH_MISMATCH", `cannot use "from": ${topic} is non-reliable and does not store messages`),
         details,
@@ -69,7 +69,7 @@ export async function startAtBeginning(
   const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
   async function seekIfNew(query: RpcInvoker, target: Target): Promise<void> {
     const isNew = await isCertainlyNew(query, name, subscription);
-    if (isNew && (await queryDispatch(brokers, target, name, { timeoutMs, signal }, true)) !== "non-reliable") {
+    if (isNew && (await queryDispatch(brokers, target, name, { timeoutMs, signal })) !== "non-reliable") {
       await seek(query, name, subscription, "beginning");
     }
   }

@@ -95,7 +95,6 @@ export async function openReaderWithTransports(
     name: consumer,
     type: "exclusive",
     lock: createKeyedLock(),
-    clientClosing: new AbortController().signal,
     listener: {
       onDelivery(delivery) {
         // Messages that arrive after close() stay unacknowledged, for the next reader.

@@ -1,0 +1,125 @@
+import type { Owner } from "../../cluster/routing/ownership.ts";
+import { unlessAborted } from "../../lib/abort.ts";
+import { randomUuid } from "../../lib/random-uuid.ts";
+import { waitFor, withTimeLimit } from "../../lib/timeout.ts";
+import type { ConsumerRef, ConsumerStream, ConsumerStreamListener } from "./consumer-stream.ts";
+import type { SessionView } from "./interfaces.ts";
+
+/**
+ * How long a closing session waits for its broker. The request only has to arrive, so this also suffices on a link
+ * whose round trip is longer. If it does not arrive, the broker removes the consumer after 30 s.
+ */
+const closeTimeoutMs = 500;
+
+/**
+ * Adds a session's consumer to its subscription, and removes it again.
+ *
+ * Consumers with the same name have the same ID, so CloseConsumer ends the stream of whichever of them came last. A
+ * session therefore removes the consumer only while it is that one. If it misses a takeover by a moment, the other
+ * replica resubscribes, and nothing is lost.
+ */
+export class Membership {
+  readonly #session: SessionView;
+  #name: string;
+  /** The latest attempt to join, including its cleanup after an abort. */
+  #joining: Promise<unknown> | undefined;
+
+  constructor(session: SessionView) {
+    this.#session = session;
+    this.#name = this.#chooseName();
+  }
+
+  /** Subscribes at `owner`, and opens the stream. */
+  join(owner: Owner, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream> {
+    const { driver } = this.#session;
+    const joining = this.#withLock(signal, async () => {
+      signal.throwIfAborted();
+      const consumer = await driver.subscribe(owner, this.#name, signal);
+      try {
+        signal.throwIfAborted();
+        return await driver.receive(consumer, listener, signal);
+      } catch (reason) {
+        if (signal.aborted && !this.#session.isStandby) {
+          await withTimeLimit(closeTimeoutMs, (limit) => this.#remove(consumer, limit));
+        }
+        throw reason;
+      }
+    });
+    this.#joining = joining.catch(() => {});
+    return unlessAborted(joining, signal);
+  }
+
+  /** Opens another stream for an existing consumer. */
+  reopen(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream> {
+    return this.#withLock(signal, () => this.#session.driver.receive(consumer, listener, signal));
+  }
+
+  /**
+   * Gives the keys and messages of a key-shared consumer to the others. If the call fails, the broker does so after 3 s,
+   * but only if the consumer stays away. The session therefore returns under a new name.
+   */
+  releaseKeys(consumer: ConsumerRef): void {
+    this.#name = this.#chooseName();
+    void withTimeLimit(closeTimeoutMs, (limit) => this.#remove(consumer, limit));
+  }
+
+  /** Ends the session's stream, and removes its consumer unless another replica may be using it. Never rejects. */
+  async leave(): Promise<void> {
+    const { stream, options } = this.#session;
+    // A late Subscribe would recreate a temporary subscription after its deletion.
+    const joining = this.#joining && (options.isTemporary ? this.#joining : waitFor(this.#joining, closeTimeoutMs));
+    if (stream && this.#mayRemove(stream)) {
+      await withTimeLimit(closeTimeoutMs, (limit) => this.#withLock(limit, () => this.#endAndRemove(stream, limit)));
+    }
+    stream?.end({ kind: "ended" });
+    await joining;
+  }
+
+  async #endAndRemove(stream: ConsumerStream, signal: AbortSignal): Promise<void> {
+    // Another consumer of this client may have held the lock, and taken over.
+    const removed = this.#mayRemove(stream) && this.#remove(stream, signal);
+    // A message for a key-shared consumer that exists without a stream would wait for the next publish.
+    if (this.#session.options.type !== "key-shared") {
+      stream.end({ kind: "ended" });
+    }
+    await removed;
+  }
+
+  #mayRemove(stream: ConsumerStream): boolean {
+    const { driver, options } = this.#session;
+    if (driver.livenessOf(stream.owner).current()?.failure) {
+      return false;
+    }
+    return options.isNameUnique
+      ? !stream.result || stream.result.kind === "resubscribe"
+      : !stream.result && !stream.call?.isConnectionReplaced();
+  }
+
+  /** Never rejects, because a proxy may refuse the call. */
+  async #remove(consumer: ConsumerRef, signal: AbortSignal): Promise<void> {
+    const session = this.#session;
+    // A broker skips the messages that no consumer's filter matches. For a consumer that has only disconnected, it keeps
+    // them for 3 s, in which a successor can arrive.
+    const protectsKeys =
+      hasKeyFilters(session) && (await session.resolveDispatch(signal, consumer.owner.target)) !== "non-reliable";
+    if (!protectsKeys) {
+      await session.driver.closeConsumer(consumer, signal).catch(() => {});
+    }
+  }
+
+  /** Replicas of a key-shared subscription each get keys, even if the application gives them the same name. */
+  #chooseName(): string {
+    const { type, name } = this.#session.options;
+    return type === "key-shared" ? `${name}-${randomUuid().slice(0, 8)}` : name;
+  }
+
+  /** If the first Subscribe calls of a subscription overlap, the broker keeps only one of their consumers. */
+  #withLock<T>(signal: AbortSignal, operation: () => Promise<T>): Promise<T> {
+    const { topicName, subscription, lock } = this.#session.options;
+    return lock(`${topicName} ${subscription}`, signal, operation);
+  }
+}
+
+export function hasKeyFilters({ options }: SessionView): boolean {
+  return options.keys !== undefined && options.keys.length > 0;
+}
