@@ -48,7 +48,6 @@ const layerOrder = [
   "cluster/routing",
   "cluster/topics",
   "cluster/health",
-  "cluster/api-key.ts",
   "cluster/options.ts",
   "cluster/client-state.ts",
   "cluster/cluster.ts",

@@ -1,5 +1,4 @@
 import { type Classifier, createClassifier, type ErrorRule, layoutHint } from "../cluster/errors/error-table.ts";
-import { nameHint } from "../cluster/names/topic-name.ts";
 import { redirectPattern } from "../cluster/operations/admin-query.ts";
 import { type DanubeError, type DanubeErrorCode, isDanubeError } from "../errors.ts";
 import { detailsOf } from "../lib/error-details.ts";
@@ -25,7 +24,7 @@ const rules: readonly ErrorRule<string>[] = [
   { status: FailedPrecondition, text: redirectPattern, code: "UNAVAILABLE", action: "retry-limited" },
 
   // Topics.
-  { calls: ["CreateTopic"], status: NotFound, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
+  { calls: ["CreateTopic"], status: NotFound, text: /invalid format/i, code: "INVALID_TOPIC" },
   { calls: ["CreateTopic"], status: NotFound, text: /find the namespace/i, code: "NAMESPACE_NOT_FOUND" },
   { calls: ["CreateTopic"], status: NotFound, text: /already exist/i, code: "TOPIC_CONFLICT", hint: layoutHint },
   { calls: ["DeleteTopic"], status: NotFound, text: /find topic/i, code: "TOPIC_NOT_FOUND" },

@@ -91,7 +91,7 @@ export interface Danube {
    * the `CANCEL_UNCONFIRMED` warning if the abort may be delayed. This client's pending requests of the task reject
    * with `CANCELED`.
    *
-   * Rejects with `TOPIC_NOT_FOUND` if a topic does not exist. Rejects with `UNSUPPORTED` on Danube 0.16 and earlier.
+   * Rejects with `TOPIC_NOT_FOUND` if a topic does not exist.
    *
    * @example
    * ```ts

@@ -16,6 +16,7 @@ export interface ClientState {
   readonly events: EventLog;
   readonly lastResponses: LastResponses;
   readonly checkedBrokers: CheckedBrokers;
+  readonly currentRegistries: Set<string>;
   readonly seeds: Seeds;
   readonly addressing: AddressResolver;
   readonly tokenState: TokenState;
@@ -30,6 +31,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     events: createEventLog(onEvent),
     lastResponses,
     checkedBrokers: new Map(),
+    currentRegistries: new Set(),
     seeds: createSeeds(seeds, lastResponses),
     addressing: createAddressResolver(options),
     tokenState: { cached: undefined, recent: [] },

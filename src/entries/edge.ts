@@ -23,7 +23,6 @@ export * from "./public.ts";
  * - `subscribe`, `createRequester`, `cancel`, `health` and `schemas`. These fail with `UNSUPPORTED`.
  * - The `subscriptions` option of `createProducer`. This also fails with `UNSUPPORTED`.
  * - Telemetry, interceptors, custom transports and `transport: "fetch"`.
- * - Support for Danube 0.5 and earlier.
  *
  * @throws `TypeError` if the options are invalid or unsupported.
  *

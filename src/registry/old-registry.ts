@@ -3,7 +3,7 @@
 
 import { type GetSchemaResponse, getLatestSchema, getSchema } from "../../gen/danube_schema/schema_registry_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { BrokerClient, CallOptions } from "../cluster/connections/broker-client.ts";
+import type { CallOptions } from "../cluster/connections/broker-client.ts";
 import { directTarget } from "../cluster/connections/connection-pool.ts";
 import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
@@ -26,9 +26,7 @@ const oldRecordPattern = /^\{"(Avro|JsonSchema)":\{/;
  * Returns a function that sends a registry call, or rejects with `UNSUPPORTED` if the broker's registry is old. The
  * first call to a broker is preceded by a schema lookup, unless it is one.
  */
-export function rejectingOldRegistries(brokers: BrokerClient): SendCall {
-  const currentUrls = new Set<string>();
-
+export function rejectingOldRegistries({ brokers, currentRegistries: currentUrls }: Cluster): SendCall {
   const lookUp: SendCall = async (url, rpc, request, limits) => {
     const response = await brokers.unary(directTarget(url), rpc, request, limits).catch((reason) => {
       if (isStatusFailure(reason) && oldFailurePattern.test(reason.message)) {
@@ -63,14 +61,21 @@ export function rejectingOldRegistries(brokers: BrokerClient): SendCall {
   };
 }
 
-/** Rejects with `UNSUPPORTED` if the registry is old. Makes one short attempt, and resolves if that fails. */
+/**
+ * Rejects with `UNSUPPORTED` if the registry is old. Makes one short attempt, and resolves if that fails. Makes no call
+ * once the client has seen a current registry.
+ */
 export async function rejectOldRegistry(
-  { seeds, brokers, attemptTimeoutMs: timeoutMs }: Cluster,
+  cluster: Cluster,
   subject: string | undefined,
   callerSignal: AbortSignal,
 ): Promise<void> {
+  const { seeds, currentRegistries, attemptTimeoutMs: timeoutMs } = cluster;
+  if (currentRegistries.size > 0) {
+    return;
+  }
   const { signal, end } = timeLimit(optionalTimeoutMs(), callerSignal);
-  const send = rejectingOldRegistries(brokers);
+  const send = rejectingOldRegistries(cluster);
   const query = (url: string) => send(url, getLatestSchema, { subject: subject ?? anySubject }, { timeoutMs, signal });
   try {
     await seeds.query(query, (reason) => isDanubeError(reason) || hasStatus(reason, Code.NotFound));

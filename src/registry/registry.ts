@@ -55,9 +55,9 @@ export interface Registry {
  * registry. A broker responds to a write once its own replica has it.
  */
 export function createRegistry(cluster: Cluster): Registry {
-  const { seeds, brokers, events, backoff, attemptTimeoutMs: timeoutMs } = cluster;
+  const { seeds, events, backoff, attemptTimeoutMs: timeoutMs } = cluster;
 
-  const send = rejectingOldRegistries(brokers);
+  const send = rejectingOldRegistries(cluster);
   const lastErrors = new Map<string, DanubeError>();
 
   const call: Registry["call"] = async (rpc, request, subject, signal) => {

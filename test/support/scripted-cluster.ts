@@ -59,6 +59,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     pendingRenewal: () => undefined,
     waitForNewOwner: async () => undefined,
     failovers: new Map(),
+    currentRegistries: new Set(),
     outages: { trackOperation: () => () => {}, probe() {}, close() {} },
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),

@@ -21,7 +21,6 @@ import {
   Unimplemented,
 } from "../../wire/code.ts";
 import { isTokenFailure } from "../auth/token-failure.ts";
-import { nameHint } from "../names/topic-name.ts";
 
 /** Matches the refusal of a reliable producer on a non-reliable topic. */
 export const dispatchMismatchPattern: RegExp = /requested reliable dispatch, but/i;
@@ -127,7 +126,7 @@ const brokerRules: readonly ErrorRule[] = [
   // Every broker serves these calls on its client port.
   { calls: ["TopicLookup", "TopicPartitions", "HealthCheck"], status: Unimplemented, code: "UNSUPPORTED", hint: "this address may be an admin port; use the broker's client port (6650 by default)" },
   { status: Internal, text: decodeErrorPattern, code: "PROTOCOL" },
-  { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC", hint: nameHint },
+  { calls: ["TopicLookup", "TopicPartitions", "CreateProducer"], status: InvalidArgument, text: /invalid format/i, code: "INVALID_TOPIC" },
 
   // NOT_FOUND from TopicLookup is treated as a result rather than a failure; see cluster/routing/lookup.ts.
 

@@ -8,9 +8,8 @@ const maxUrlLength = 1_024;
 /**
  * Reduces a broker address to its scheme, host and port. The result is used to connect and to identify transports.
  *
- * If the address has no scheme, `secure` selects one. Users may omit the scheme, and Danube 0.7.2 and earlier advertise
- * `host:port`. A bare host name gets Danube's default port, while a URL keeps the default port of its scheme. Brackets
- * around an IPv6 address are optional.
+ * If the address has no scheme, `secure` selects one. A bare host name gets Danube's default port, while a URL keeps
+ * the default port of its scheme. Brackets around an IPv6 address are optional.
  */
 export function normalizeUrl(address: string, secure: boolean): string {
   const text = address.trim();

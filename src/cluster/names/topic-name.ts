@@ -4,9 +4,6 @@ import { optionError, withDetails } from "../../lib/error-details.ts";
 
 // Names are converted to their canonical form where they enter the client, so all other code can compare them as text.
 
-/** The hint for a topic name that passes {@link parseTopic} but is rejected by a broker. */
-export const nameHint = "topic names with dots or more than two segments require Danube 0.17 or later";
-
 /** Describes the names that {@link isNameSegment} accepts. */
 export const segmentFormat = 'letters, digits, "_", "-" and "."';
 

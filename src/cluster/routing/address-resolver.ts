@@ -81,9 +81,9 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
   }
 
   /**
-   * Returns the URL to connect to for an advertised address. Old brokers omit the scheme, and faulty brokers may send
-   * an invalid address. A broker cannot know whether a proxy in front of it terminates TLS, so an already known URL
-   * with the same host and port takes priority over the advertised one.
+   * Returns the URL to connect to for an advertised address. It may lack a scheme, or be invalid. A broker cannot know
+   * whether a proxy in front of it terminates TLS, so an already known URL with the same host and port takes priority
+   * over the advertised one.
    */
   function resolveDialUrl(queriedUrl: string, advertised: string): string {
     try {

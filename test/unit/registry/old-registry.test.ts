@@ -95,6 +95,17 @@ describe("a current registry", () => {
     expect([count("getLatestSchema"), count("setCompatibilityMode")]).toEqual([1, 2]);
   });
 
+  test("is checked only for the first Avro consumer", async () => {
+    const { danube, count } = clientOf(failing(Code.NotFound, "subject 's' not found"), {
+      subscribe: failing(Code.PermissionDenied, "no binding grants Consume"),
+    });
+    for (const subscription of ["a", "b"]) {
+      const options = { topic, subscription, schema: avro("s", { schema: '"int"' }) };
+      await expect(danube.subscribe(options)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
+    }
+    expect(count("getLatestSchema")).toBe(1);
+  });
+
   test("that denies the lookup reports the permission of the call itself", async () => {
     const denying = (permissions: string) => failing(Code.PermissionDenied, `no binding grants ${permissions} user:a`);
     const { danube } = clientOf(denying("Produce, Consume, ReadSchema or ManageSchema to"), {
