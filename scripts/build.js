@@ -1,6 +1,6 @@
 // Builds dist/ for npm and dist/deno/ for Deno: ES modules compiled by tsc and bundled by Rollup, and their declarations.
 // npm runs this as `prepare`, including for installs from git. It is plain JavaScript because Bun runs it under
-// node_modules, where Node does not strip types, and because older Node versions cannot strip types at all.
+// node_modules, where Node does not strip types.
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";

@@ -17,9 +17,15 @@ const executables: Readonly<Record<Runtime, string>> = {
   bun: "bun/bin/bun.exe",
 };
 
-/** The executable of a runtime that npm has installed in `project`. Default: this project's development dependency. */
-export function executableOf(runtime: Runtime, project: string = root): string {
-  const path = join(project, "node_modules", executables[runtime]);
+/**
+ * The executable of a runtime that npm has installed in `project`. Default: the machine's Node, or this project's
+ * development dependency.
+ */
+export function executableOf(runtime: Runtime, project?: string): string {
+  if (runtime === "node" && project === undefined) {
+    return "Deno" in globalThis || "Bun" in globalThis ? "node" : process.execPath;
+  }
+  const path = join(project ?? root, "node_modules", executables[runtime]);
   if (!existsSync(path)) {
     throw new Error(`${path} not found; run npm install with install scripts enabled`);
   }

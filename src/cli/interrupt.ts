@@ -8,7 +8,7 @@ export interface Interrupt extends Disposable {
 /** The exit code of a command that was interrupted. */
 export const interruptedExitCode = 130;
 
-/** With `includesHangup`, closing the terminal also starts the shutdown, and the process ends on disposal. */
+/** With `includesHangup`, closing the terminal also starts the shutdown. */
 export function watchInterrupt({ includesHangup = false }: { includesHangup?: boolean } = {}): Interrupt {
   const controller = new AbortController();
   const onSignal = () => {
@@ -17,7 +17,7 @@ export function watchInterrupt({ includesHangup = false }: { includesHangup?: bo
     }
     controller.abort();
   };
-  const onHangup = () => controller.abort("SIGHUP");
+  const onHangup = () => controller.abort();
   process.on("SIGINT", onSignal);
   process.on("SIGTERM", onSignal);
   // A listener would override nohup, which leaves neither output on a terminal.
@@ -31,10 +31,6 @@ export function watchInterrupt({ includesHangup = false }: { includesHangup?: bo
       process.off("SIGINT", onSignal);
       process.off("SIGTERM", onSignal);
       process.off("SIGHUP", onHangup);
-      // In a normal exit, Node 20 crashes if the terminal is closed. Windows cannot send this signal.
-      if (controller.signal.reason === "SIGHUP" && process.platform !== "win32") {
-        process.kill(process.pid, "SIGHUP");
-      }
     },
   };
 }

@@ -68,7 +68,8 @@ export class JsonTokens {
 
 /**
  * Undoes the rounding of `JSON.parse`. Each number whose source text `select` accepts is replaced, in place, with the
- * result of `convert` for that text. A reviver cannot do this, because Node 20 does not pass it the source text.
+ * result of `convert` for that text. A reviver takes up to twice as long, and older browsers do not pass it the
+ * source text.
  *
  * @param parsed The result of parsing `json`.
  */

@@ -83,7 +83,7 @@ export function createTimeLimit(
 ): TimeLimit {
   const controller = new AbortController();
   let isExpired = false;
-  // Avoid AbortSignal.any, which in Node 24 leaks memory for as long as any of its source signals is alive.
+  // Avoid AbortSignal.any, which in Node leaks memory for as long as any of its source signals is alive.
   const cleanups = signals.map((signal) => onAbort(signal, () => controller.abort(inheritedReason(signal))));
   cleanups.push(
     startTimer(() => {

@@ -13,8 +13,8 @@ export interface OpenTelemetryApi<Context> {
     active(): Context;
     /** Calls a function with `context` as the active context. */
     with<T>(context: Context, callback: () => T): T;
-    /** Activates `context` for the rest of the calling function. Available in `@opentelemetry/api` 1.10 or later. */
-    attach?(context: Context): unknown;
+    /** Activates `context` for the rest of the calling function. */
+    attach(context: Context): unknown;
   };
   /** The propagation API. The client uses it to carry trace context in message attributes. */
   readonly propagation: {

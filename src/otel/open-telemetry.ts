@@ -46,6 +46,9 @@ export interface OpenTelemetry<Context> extends Telemetry {
  * ```
  */
 export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTelemetry<Context> {
+  if (typeof api?.context?.attach !== "function") {
+    throw new TypeError("openTelemetry() requires the exports of @opentelemetry/api 1.10 or later");
+  }
   const createOperation = createOperationFactory(api);
   const sources = sourcesOf(api);
   // Keyed by the attributes object, which is unique to each message.

@@ -35,8 +35,7 @@ const installers: [Installer, version: string][] = [
   ["npm", "12.2.3"],
 ];
 if (process.env["ALL_CELLS"]) {
-  installers.push(["deno", "2.0.0"], ["deno", "2.4.4"], ["deno", "2.6.0"], ["bun", "1.2.0"]);
-  installers.push(["npm", "10.9.4"], ["npm", "11.19.1"]);
+  installers.push(["deno", "2.1.4"], ["deno", "2.4.4"], ["deno", "2.6.0"], ["bun", "1.4.0"], ["npm", "11.19.1"]);
 }
 
 test("the README has the recipe for Node", () => {

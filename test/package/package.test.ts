@@ -10,14 +10,7 @@ import { startBrokerProcess } from "../../scripts/embedded.ts";
 import { pack } from "../../scripts/pack.ts";
 import { expectOutput, run, runOrThrow } from "../../scripts/run.ts";
 import { pinnedInstall } from "../support/example-project.ts";
-import {
-  checkPackageManagers,
-  checkWithPeerVersions,
-  checkWithUserConnect,
-  node20,
-  programs,
-  tools,
-} from "./installation.ts";
+import { checkPackageManagers, checkWithPeerVersions, checkWithUserConnect, programs, tools } from "./installation.ts";
 import { installRuntime } from "./versions/install.ts";
 
 const toolbox = dirname(tools);
@@ -52,7 +45,9 @@ test.concurrent("installs with each package manager", () => checkPackageManagers
 
 test.concurrent("installs from git with npm and with Bun", () => fromGit(join(folder, "git")));
 
-test.concurrent("reports that Node 26 is required when run on Node 18", () => onOldNode(plainProject));
+test.concurrent.each(["18.20.8", "24.24.0"])("reports that Node 26 is required when run on Node %s", (version) =>
+  onOldNode(plainProject, version),
+);
 
 test.concurrent.each(["lowest", "newest"] as const)("works with the %s allowed versions of its dependencies", (bound) =>
   checkWithPeerVersions(bound, folder, tarball),
@@ -61,21 +56,17 @@ test.concurrent.each(["lowest", "newest"] as const)("works with the %s allowed v
 test.concurrent("works in an application that depends on Connect 2.3.2", () =>
   checkWithUserConnect("2.3.2", folder, tarball));
 
-test("runs on Deno, Bun and every supported Node version", () => onRuntimes(plainProject));
+test("runs on Deno, Bun and Node", () => onRuntimes(plainProject));
 
-test.each(["node", node20])("loads a single instance of the package for import and require on %s", (node) =>
-  expectOutput("all exist once", node, ["once.mjs"], { cwd: plainProject.folder }),
-);
+test("loads a single instance of the package for import and require", () =>
+  expectOutput("all exist once", "node", ["once.mjs"], { cwd: plainProject.folder }));
 
 test("type-checks with TypeScript 5.9 and 7 in every module resolution mode", () => types(plainProject));
 
 test("exports traces and metrics through the OpenTelemetry SDK", () => observed(plainProject));
 
-test("applies mock.module() to require() on Node 22 and 26", async () => {
-  for (const node of [await installRuntime("node", "22.22.0"), "node"]) {
-    await runOrThrow(node, ["--experimental-test-module-mocks", "module-mock.cjs"], { cwd: plainProject.folder });
-  }
-});
+test("applies mock.module() to require()", () =>
+  runOrThrow("node", ["--experimental-test-module-mocks", "module-mock.cjs"], { cwd: plainProject.folder }));
 
 test("works in CommonJS tests under jest", () => jest(plainProject));
 
@@ -170,18 +161,16 @@ async function fromGit(folder: string): Promise<void> {
 async function onRuntimes({ folder: cwd }: Project): Promise<void> {
   const deno = ["run", "-A", "--node-modules-dir=manual", "--no-config"];
   await expectOutput(arrived, "node", ["main.mjs"], { cwd });
-  await expectOutput(arrived, node20, ["main.mjs"], { cwd });
   await expectOutput(arrived, "deno", [...deno, "main.mjs"], { cwd });
   await expectOutput(arrived, "bun", ["main.mjs"], { cwd });
-  await expectOutput("function", node20, ["-p", "typeof require('@danube-messaging/client').connect"], { cwd });
   await expectOutput("every line arrived, once and in order", "node", [command, "quickstart"], { cwd });
 }
 
-async function onOldNode({ folder: cwd }: Project): Promise<void> {
-  const node18 = await installRuntime("node", "18.20.8");
-  const expectedText = "requires Node 26 or later; found Node 18.";
-  await expectOutput(expectedText, node18, ["main.mjs"], { cwd, code: 1 });
-  await expectOutput(expectedText, node18, [command, "quickstart"], { cwd, code: 1 });
+async function onOldNode({ folder: cwd }: Project, version: string): Promise<void> {
+  const node = await installRuntime("node", version);
+  const expectedText = `requires Node 26 or later; found Node ${version}`;
+  await expectOutput(expectedText, node, ["main.mjs"], { cwd, code: 1 });
+  await expectOutput(expectedText, node, [command, "quickstart"], { cwd, code: 1 });
 }
 
 async function types({ folder }: Project): Promise<void> {
@@ -248,7 +237,7 @@ async function jest({ folder: cwd }: Project): Promise<void> {
   // Uses the configuration from the docs, with the path of the locally installed preset.
   const [, recipe = ""] = /## Jest.*?```json\n(.*?)```/s.exec(readFileSync("docs/testing.md", "utf8")) ?? [];
   const config = recipe.replace('"@babel/preset-env"', JSON.stringify(join(tools, "@babel/preset-env"))).trim();
-  await runOrThrow(node20, [join(tools, "jest/bin/jest.js"), "--rootDir", cwd, "--config", config], { cwd });
+  await runOrThrow("node", [join(tools, "jest/bin/jest.js"), "--rootDir", cwd, "--config", config], { cwd });
 }
 
 /** Bundles a program and returns the output folder, from which no packages can be resolved. */

@@ -1,4 +1,4 @@
-// Loads `@cfworker/json-schema`, and hides the differences between its versions 4 and 5.
+// Loads `@cfworker/json-schema`, and checks that the installed version works.
 
 import { DanubeError } from "../../errors.ts";
 import { runtimeVersion } from "../../lib/runtime-version.ts";
@@ -37,16 +37,15 @@ export async function loadJsonSchemaLibrary(): Promise<JsonSchemaLibrary> {
 /** Throws `UNSUPPORTED` if the installed version does not work, so that no schema or message is blamed for that. */
 export function validatorFactoryOf(library: JsonSchemaLibrary): ValidatorFactory {
   const createValidator: ValidatorFactory = (schema, { draft, shortCircuit }) => {
-    const { Validator } = library as { Validator: new (schema: unknown, ...options: unknown[]) => LibraryValidator };
-    // Version 5 has replaced the positional options, and removed the low-level exports.
-    return "dereference" in library
-      ? new Validator(schema, draft, shortCircuit)
-      : new Validator(schema, { defaultDraft: draft, shortCircuit });
+    const { Validator } = library as { Validator: new (schema: unknown, options: object) => LibraryValidator };
+    return new Validator(schema, { defaultDraft: draft, shortCircuit });
   };
   let cause: unknown;
   try {
-    const probe = createValidator({ type: "string" }, { draft: "7", shortCircuit: true });
-    if (probe.validate("").valid && probe.validate(0).errors.length > 0) {
+    // Draft 7 ignores `maxLength` beside `$ref`, so the probe also fails if the version ignores the draft.
+    const schema = { $ref: "#/definitions/text", maxLength: 0, definitions: { text: { type: "string" } } };
+    const probe = createValidator(schema, { draft: "7", shortCircuit: true });
+    if (probe.validate("a").valid && probe.validate(0).errors.length > 0) {
       return createValidator;
     }
   } catch (error) {

@@ -3,13 +3,11 @@ import type { CallFailure } from "../call-failure.ts";
 import type { Dial } from "./byte-stream.ts";
 import { classifyConnectionError, dialFailure } from "./failure.ts";
 import { http1Failure } from "./http1-response.ts";
-import { deferFullReads } from "./legacy-bun.ts";
 import { openSocket } from "./node-socket.ts";
 import { copyChunk, readBufferBytes } from "./read-buffer.ts";
 
 /** Opens a connection with node:net and node:tls. Used in Node, Deno and Bun. */
-export const dialNode: Dial = (url, options = {}, rawListener) => {
-  const listener = deferFullReads(url, rawListener);
+export const dialNode: Dial = (url, options = {}, listener) => {
   const controller = new AbortController();
   /** Bytes written before the socket exists. */
   let pendingWrites: Uint8Array[] = [];

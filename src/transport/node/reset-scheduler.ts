@@ -44,9 +44,8 @@ export function createResetScheduler(
     return (reset) => {
       // Streams start in order, up to the peer's concurrency limit. A canceled stream that is still queued must not
       // start.
-      // Bun before 1.4 has no remoteSettings until the peer has sent them.
       const hasStarted =
-        position <= closedCount + (session.remoteSettings?.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
+        position <= closedCount + (session.remoteSettings.maxConcurrentStreams ?? Number.POSITIVE_INFINITY);
       if (!hasStarted || stream.closed || stream.writableLength > maxUnsentBytes) {
         reset();
         return;

@@ -82,7 +82,7 @@ function acceptUntypedError(stream: NodeRequest["stream"]): void {
 }
 
 /**
- * Starts reading before the response arrives. Node 24.21 reports "Premature close" if iteration starts after the whole
+ * Starts reading before the response arrives. Node 26.10 reports "Premature close" if iteration starts after the whole
  * response has arrived, which happens over TLS.
  */
 function readEarly(stream: NodeRequest["stream"]): void {

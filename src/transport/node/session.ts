@@ -68,12 +68,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
   function dial(): NodeConnection {
     const controller = new AbortController();
     const { signal } = controller;
-    let resolve: (connected: ConnectedSession) => void = () => {};
-    let reject: (failure: CallFailure) => void = () => {};
-    const ready = new Promise<ConnectedSession>((onConnected, onFailure) => {
-      resolve = onConnected;
-      reject = onFailure;
-    });
+    const { promise: ready, resolve, reject } = Promise.withResolvers<ConnectedSession>();
     const sockets: Socket[] = [];
     let refCount = 0;
     const connection: NodeConnection = {
@@ -201,7 +196,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
           throw signal?.aborted ? new CallFailure("aborted", "the call was aborted before it was sent") : reason;
         });
         try {
-          // Node 24 omits the brackets of an IPv6 address from the default :authority.
+          // Node omits the brackets of an IPv6 address from the default :authority.
           const pseudoHeaders = { ":authority": host, ":method": "POST", ":path": path };
           return track(connected.session.request({ ...header, ...pseudoHeaders }), connected, release);
         } catch (reason) {

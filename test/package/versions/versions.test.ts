@@ -9,7 +9,7 @@ import process from "node:process";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
 import { readJsrManifest } from "../../../scripts/checks/manifests.ts";
 import { type RunResult, run } from "../../../scripts/run.ts";
-import { executableOf, type Runtime } from "../../../scripts/runtimes.ts";
+import { executableOf } from "../../../scripts/runtimes.ts";
 import { avro } from "../../../src/entries/avro.ts";
 import { type BrokerOptions, startBroker } from "../../../src/entries/testing.ts";
 import { connectProxy } from "../../support/connect-proxy.ts";
@@ -19,14 +19,10 @@ import { pem } from "../../support/pem.ts";
 import { installRuntime } from "./install.ts";
 import { createClone, createDenoProject, createNpmProject, isBefore } from "./project.ts";
 
-const { runtime = "node" } = inject("run");
-const current: string = JSON.parse(readFileSync("package.json", "utf8")).devDependencies[runtime];
-const others: Record<Runtime, string[]> = {
-  deno: ["2.0.0", "2.1.4", "2.7.14"],
-  bun: ["1.2.0", "1.3.14", "1.4.5"],
-  node: ["20.0.0", "24.24.0"],
-};
-const versions = [...others[runtime], current].sort((a, b) => (isBefore(a, b) ? -1 : 1));
+const { runtime = "node", releases } = inject("run");
+const { devDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
+const current: string = runtime === "node" ? process.versions.node : devDependencies[runtime];
+const older = { deno: ["2.1.4", "2.7.14"], bun: ["1.4.0"], node: ["26.0.0"] }[runtime];
 
 const cli = "node_modules/@danube-messaging/client/dist/src/cli/main.js";
 const ca = pem("ca.pem");
@@ -44,13 +40,14 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test("docs/compatibility.md lists the tested runtime versions", () => {
-  expect(readFileSync("docs/compatibility.md", "utf8")).toContain(`| ${versions.join(", ")} |`);
+  const listed = [...older, runtime === "node" ? "the latest 26" : current];
+  expect(readFileSync("docs/compatibility.md", "utf8")).toContain(`| ${listed.join(", ")} |`);
 });
 
-describe.each(versions)(`${runtime} %s`, (version) => {
+describe.each(releases === "older" ? older : [current])(`${runtime} %s`, (version) => {
   let executable: string;
   let project: string;
-  const isOldestOrNewest = version === versions[0] || version === versions.at(-1);
+  const isOldestOrNewest = version === older[0] || version === current;
 
   beforeAll(async () => {
     executable = version === current ? executableOf(runtime) : await installRuntime(runtime, version);
@@ -167,18 +164,11 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     expect(await succeeds(start("never-closes.mjs", { brokers: broker.urls, tls }))).toMatch(/^PROTOCOL: .*TLS/m);
   });
 
-  if (runtime === "bun" && isBefore(version, "1.2.23")) {
-    test.concurrent('rejects the embedded broker\'s "web" option on older Bun versions', async () => {
-      expect((await start("web-gateway.mjs")).output).toContain('TypeError: "web" requires Bun 1.2.23');
-    });
-  } else {
-    test.concurrent("serves gRPC-Web from the embedded broker", async () => {
-      await succeeds(start("web-gateway.mjs"));
-    });
-  }
+  test.concurrent("serves gRPC-Web from the embedded broker", async () => {
+    await succeeds(start("web-gateway.mjs"));
+  });
 
-  const firstWithHttp2 = { deno: "2.7.14", bun: "1.2.6", node: "20.0.0" }[runtime];
-  const lacksHttp2 = isBefore(version, firstWithHttp2);
+  const lacksHttp2 = runtime === "deno" && isBefore(version, "2.7.14");
 
   test.concurrent.each(lacksHttp2 ? ["socket"] : ["socket", "node"])(
     "exits after a stalled TLS handshake with the %s transport",
@@ -194,9 +184,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
   test.concurrent(`${lacksHttp2 ? "rejects" : "publishes with"} the node transport`, async () => {
     await using broker = await startBroker();
     const output = await succeeds(start("never-closes.mjs", { brokers: broker.urls, transport: "node" }));
-    expect(output).toMatch(
-      lacksHttp2 ? new RegExp(`^TypeError: .*requires ${runtime} ${firstWithHttp2}`, "im") : /^sent/m,
-    );
+    expect(output).toMatch(lacksHttp2 ? /^TypeError: .*requires Deno 2\.7\.14/m : /^sent/m);
   });
 
   if (runtime !== "node" && (isOldestOrNewest || process.env["ALL_CELLS"])) {
@@ -265,7 +253,7 @@ describe.each(versions)(`${runtime} %s`, (version) => {
     test('every entry point and the examples in the docs pass "deno check"', { timeout: 600_000 }, async () => {
       const { name, exports } = readJsrManifest();
       const entryPoints = Object.keys(exports).map((path) => posix.join(name, path));
-      const webApiExamples = version === versions.at(-1) ? [writeWebApiExample(project)] : [];
+      const webApiExamples = version === current ? [writeWebApiExample(project)] : [];
       const examples = [...writeDocsTests(project), ...webApiExamples].map((file) => `./${file}`);
       const imports = [...entryPoints, ...examples].map((specifier) => `import "${specifier}";`);
       writeFileSync(join(project, "everything.ts"), imports.join("\n"));

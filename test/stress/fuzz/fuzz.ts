@@ -41,7 +41,7 @@ export async function fuzz(job: FuzzJob): Promise<FuzzResult> {
     return await promise;
   } catch (cause) {
     throw new Error(
-      `failed: npx node test/stress/fuzz/main.ts ${job.target} --seed ${Atomics.load(current, 0)} --inputs 1`,
+      `failed: node test/stress/fuzz/main.ts ${job.target} --seed ${Atomics.load(current, 0)} --inputs 1`,
       { cause },
     );
   } finally {

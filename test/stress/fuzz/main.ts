@@ -1,4 +1,4 @@
-// npx node test/stress/fuzz/main.ts [TARGET...] [--seconds N] [--seed N] [--inputs N]
+// node test/stress/fuzz/main.ts [TARGET...] [--seconds N] [--seed N] [--inputs N]
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { fuzz } from "./fuzz.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { runOn } from "../../../scripts/runtimes.ts";
 
 // Covers what the simulation cannot: real sockets, TLS and the other transports. For a longer run on new seeds:
-// npx node test/stress/soak/main.ts --seconds 1800
+// node test/stress/soak/main.ts --seconds 1800
 test.concurrent.each([
   "--transport socket --tls --generation 0.15 --seed 100",
   "--transport node --tls --generation 0.23 --seed 463609829",

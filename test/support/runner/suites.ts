@@ -18,6 +18,8 @@ export interface Parameters {
   host?: HostName;
   entry?: Entry;
   browser?: "chromium" | "firefox" | "webkit";
+  /** The releases of the runtime: the supported ones before the current one. Default: the current one. */
+  releases?: "older";
   /** Which tests of each file run, according to their {@link tags}. Default: all. */
   part?: "quick" | "rest";
   /** The run has every `count`th contract case, and similar runs have the others. Default: all. */
@@ -226,7 +228,7 @@ export const suites: Readonly<Record<string, Suite>> = {
   versions: {
     stage: 1,
     test: { include: ["test/package/versions/*.test.ts"], maxConcurrency: 4 },
-    runs: onEachRuntime(),
+    runs: [...onEachRuntime(), ...onEachRuntime({ releases: "older" }, { label: "older", tier: "exhaustive" })],
   },
   smoke: { stage: 0, test: { include: ["test/runtimes/smoke.test.ts"] }, runs: onEachRuntime({}, { tier: "quick" }) },
   runtimes: {

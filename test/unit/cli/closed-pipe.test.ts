@@ -4,7 +4,6 @@ import { createFixture } from "../../support/fixture.ts";
 
 test.each([
   ["EPIPE", 0],
-  ["EOF", 0],
   ["ENOSPC", 1],
 ])(
   "if a write fails with %s, consume exits with %i and keeps the message",

@@ -4,7 +4,7 @@ import { connect, type Danube } from "../../../src/entries/main.ts";
 import type { EmbeddedBroker } from "../../../src/entries/testing.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
 
-// Node 20 prints MaxListenersExceededWarning if a signal has more than ten listeners, which users mistake for a leak.
+// Node scans the listeners of a signal whenever one is added, so their number must not grow with the work.
 
 let broker: EmbeddedBroker;
 beforeAll(async () => {

@@ -3,6 +3,7 @@ import { randomUuid } from "../../../src/lib/random-uuid.ts";
 
 afterEach(() => {
   vi.unstubAllGlobals();
+  vi.restoreAllMocks();
   vi.resetModules();
 });
 
@@ -23,10 +24,31 @@ test.each([
   ["Mozilla/5.0 (iPhone) AppleWebKit/605.1.15 (KHTML, like Gecko) CriOS/120.0 Mobile/15E148 Safari/604.1", true],
   ["Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/156.0.0.0 Safari/537.36", false],
   ["Cloudflare-Workers", false],
-  ["Node.js/24", false],
+  ["Node.js/26", false],
 ])("streams are probed in %s: %s", async (userAgent, isProbed) => {
   vi.stubGlobal("navigator", { userAgent });
   expect((await import("../../../src/cluster/connections/withheld-headers.ts")).withholdsHeaders).toBe(isProbed);
+});
+
+test.each([
+  ["Node 20", "20.20.2", { navigator: undefined }, true],
+  ["Node 25", "25.9.0", { navigator: { userAgent: "Node.js/25" } }, true],
+  ["Node 26", "26.0.0", {}, false],
+  ["Node 100", "100.0.0", {}, false],
+  ["Deno", "20.11.1", { Deno: {} }, false],
+  ["Bun", "24.3.0", { Bun: {} }, false],
+  ["a Worker", "22.19.0", { navigator: { userAgent: "Cloudflare-Workers" } }, false],
+  ["a runtime without a user agent", "22.19.0", { navigator: undefined }, false],
+  ["a runtime without a Node version", undefined, { navigator: undefined }, false],
+])("the version check on %s, which reports %s", async (_, node, globals, isRefused) => {
+  vi.spyOn(process, "versions", "get").mockReturnValue({ ...process.versions, node: node as string });
+  for (const [name, value] of Object.entries(globals)) {
+    vi.stubGlobal(name, value);
+  }
+  const refusal = await import("../../../src/lib/node-version.ts").then(() => undefined, String);
+  expect(refusal).toBe(
+    isRefused ? `Error: @danube-messaging/client requires Node 26 or later; found Node ${node}` : undefined,
+  );
 });
 
 test("UUIDs are unique and valid without crypto.randomUUID", () => {

@@ -1,8 +1,6 @@
-// Applications choose the version of `@cfworker/json-schema`, so each supported one must give the same results.
+// What the client relies on in `@cfworker/json-schema`, whose version the application chooses.
 
-import * as newest from "@cfworker/json-schema";
-import * as oldest from "@cfworker/json-schema-4.1";
-import * as newestOf4 from "@cfworker/json-schema-4.6";
+import * as library from "@cfworker/json-schema";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { createJsonSchemaValidator } from "../../../src/schema/json/validator.ts";
 import { Budget, createValidationBudget, LimitError } from "../../../src/schema/limits.ts";
@@ -50,11 +48,7 @@ const verdicts: [name: string, schema: object, valid: unknown, invalid: unknown]
   ["$recursiveRef beside allOf", { ...draft2019, items: { $recursiveRef: "#", allOf: [{ type: "array" }] } }, [[[]]], [[1]]],
 ];
 
-describe.each([
-  ["4.1", oldest],
-  ["4.6", newestOf4],
-  ["5", newest],
-])("version %s", (_, library) => {
+describe("the installed version", () => {
   function validatorOf(schema: object) {
     const validate = createJsonSchemaValidator(library, JSON.stringify(schema));
     return (value: unknown, budget = createValidationBudget(0), size = 0) => validate(value, size, budget);
@@ -109,6 +103,7 @@ describe.each<[string, object]>([
   ["has no Validator", { Validator: undefined }],
   ["accepts everything", { Validator: validatorReturning({ valid: true, errors: [] }) }],
   ["rejects everything", { Validator: validatorReturning({ valid: false, errors: [{}] }) }],
+  ["ignores the draft", { Validator: validatorWithDefaults() }],
 ])("a version that %s", (_, library) => {
   afterEach(() => vi.doUnmock("@cfworker/json-schema"));
 
@@ -137,6 +132,14 @@ test.each([
   const { validatorFactoryOf } = await import("../../../src/schema/json/library.ts").finally(vi.unstubAllGlobals);
   expect(() => validatorFactoryOf({})).toThrow(command);
 });
+
+function validatorWithDefaults() {
+  return class extends library.Validator {
+    constructor(schema: object) {
+      super(schema);
+    }
+  };
+}
 
 function validatorReturning(result: object) {
   return class {
