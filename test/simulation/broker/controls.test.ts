@@ -10,7 +10,7 @@ for (const [timeoutMs, seconds] of [
   [100, 10],
 ] as const) {
   scenario(`acknowledged() with a timeout of ${timeoutMs} ms waits ${seconds} s for an owner`, async (sim) => {
-    const { cluster } = await setUp(sim, { generation: "0.15", brokers: 1 });
+    const { cluster } = await setUp(sim, { brokers: 1 });
     await cluster.createTopic(topic);
     await cluster.kill(0);
     const startedAt = sim.now();
@@ -19,8 +19,8 @@ for (const [timeoutMs, seconds] of [
   });
 }
 
-scenario("fault() rejects a misspelled RPC, but accepts the RPC of another broker version", async (sim) => {
-  const { cluster } = await setUp(sim, { generation: "0.15" });
+scenario("fault() rejects a misspelled RPC", async (sim) => {
+  const { cluster } = await setUp(sim);
   expect(() => cluster.fault({ rpc: "sendMessage" as never })).toThrow(/"rpc" must be one of .*received "sendMessage"/);
   expect(() => cluster.fault({ rpc: "ReportProgress" })).not.toThrow();
 });

@@ -1,14 +1,12 @@
-import { describe, expect, test } from "vitest";
-import { ConsumerRequest_SubscriptionType as Type } from "../../../gen/danube/danube_api_pb.ts";
+import { describe, expect } from "vitest";
 import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
-import { resolveFaults } from "../../../src/testing/state/broker-faults.ts";
 import { numbered, type Stream, type Subscriber, subscriber } from "../../support/grpc-consumers.ts";
 import { connectGrpc, failoverMs, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 
-// Tests each emulated broker bug disabled, alone, and with all other bugs of its Danube version. The tests in
-// test/unit/testing/consumers can also check some of them against real brokers.
+// Tests each emulated broker bug disabled, alone, and with all other bugs. The other files of this folder,
+// and test/unit/testing/consumers, cover the remaining bugs.
 
 const topic = "/default/orders";
 
@@ -19,15 +17,13 @@ interface Context {
   /** Publishes the messages sequentially. */
   publish(...texts: string[]): Promise<void>;
   /** Subscribes at the topic's owner, as soon as it is served. */
-  subscribe(options?: { type: Type; name: string }): Promise<Subscriber>;
+  subscribe(): Promise<Subscriber>;
   /** Moves the topic to the other broker. */
   move(): Promise<void>;
 }
 
 interface Trial {
   fault: BrokerFault;
-  /** Default: 0.15.1. */
-  version?: "0.17";
   /** The expected result with the fault and without it. */
   with: string[];
   without: string[];
@@ -42,42 +38,7 @@ async function textsOf(sim: Simulation, stream: Stream, count: number): Promise<
   return stream.texts();
 }
 
-/** Publishes 300 messages while the consumer is disconnected. */
-async function fallBehind({ sim, subscribe, publish }: Context, expected: string[]): Promise<string[]> {
-  const consumer = await subscribe();
-  const first = consumer.receive();
-  await publish("first");
-  await consumer.ack(...(await first.count(1)));
-  first.leave();
-  await sim.sleep(100);
-  await publish(...numbered(300));
-  const resubscribed = await subscribe();
-  const stream = resubscribed.receive();
-  for (let i = 0; i < expected.length; i++) {
-    await resubscribed.ack(...(await stream.count(i + 1)).slice(i));
-  }
-  return textsOf(sim, stream, expected.length);
-}
-
 const trials: Trial[] = [
-  {
-    fault: "unread-stream-blocks-topic",
-    with: numbered(37),
-    without: numbered(60),
-    async run({ sim, subscribe, publish }, expected) {
-      await subscribe();
-      const accepted: string[] = [];
-      void (async () => {
-        for (const text of numbered(60)) {
-          await publish(text);
-          accepted.push(text);
-        }
-      })();
-      await sim.eventually(() => expect(accepted.length).toEqual(expected.length), shortWaitMs);
-      await sim.sleep(1_000);
-      return accepted;
-    },
-  },
   {
     fault: "sixth-delivery-stops-subscription",
     with: Array(6).fill("nacked"),
@@ -97,69 +58,6 @@ const trials: Trial[] = [
     },
   },
   {
-    fault: "lag-is-lost",
-    with: numbered(256, 44),
-    without: numbered(300),
-    run: fallBehind,
-  },
-  {
-    fault: "lag-stops-subscription",
-    version: "0.17",
-    with: numbered(256),
-    without: numbered(300),
-    run: fallBehind,
-  },
-  {
-    fault: "redelivery-waits-for-publish",
-    with: ["older", "newest"],
-    without: ["older", "newest", "older"],
-    async run({ sim, subscribe, publish }, expected) {
-      const consumer = await subscribe();
-      const stream = consumer.receive();
-      await publish("older", "newest");
-      const [older, newest] = (await stream.count(2)) as [Stream["messages"][number], Stream["messages"][number]];
-      await consumer.ack(newest);
-      await consumer.nack(older);
-      return textsOf(sim, stream, expected.length);
-    },
-  },
-  {
-    fault: "resumed-subscription-stops",
-    with: ["0", "1", "2", "moved", "3", "4"],
-    without: ["0", "1", "2", "3", "4", "moved"],
-    async run({ sim, cluster, subscribe, publish, move }, expected) {
-      const first = await subscribe();
-      const before = first.receive();
-      await publish("0");
-      await first.ack(...(await before.count(1)));
-      await move();
-      const second = await subscribe();
-      const stream = second.receive();
-      await publish("1");
-      await second.ack(...(await stream.count(1)));
-      await Promise.all(["2", "3", "4"].map((text) => cluster.publish(topic, text)));
-      const texts = await textsOf(sim, stream, expected.indexOf("moved") - 1);
-      await second.ack(...stream.messages.slice(1));
-      await move();
-      const rest = (await subscribe()).receive();
-      return ["0", ...texts, "moved", ...(await textsOf(sim, rest, expected.length - texts.length - 2))];
-    },
-  },
-  {
-    fault: "moved-stream-stays-open",
-    with: ["CLOSE"],
-    without: ["CLOSE", "end"],
-    async run({ sim, subscribe, move }, expected) {
-      const consumer = await subscribe();
-      const stream = consumer.receive();
-      await stream.accepted;
-      await move();
-      const health = await consumer.health();
-      const end = await Promise.race([stream.ended, ...(expected.length === 1 ? [sim.sleep(1_000)] : [])]);
-      return end === undefined ? [health] : [health, end];
-    },
-  },
-  {
     fault: "killed-broker-loses-log",
     with: ["after at 0"],
     without: ["before at 0", "after at 1"],
@@ -175,28 +73,15 @@ const trials: Trial[] = [
       return texts.map((text, i) => `${text} at ${stream.messages[i]?.msgId?.topicOffset}`);
     },
   },
-  {
-    fault: "standby-never-takes-over",
-    with: [],
-    without: ["0", "1"],
-    async run({ sim, subscribe, publish }, expected) {
-      const type = Type.Failover;
-      const active = await subscribe({ type, name: "active" });
-      const first = active.receive();
-      const standby = (await subscribe({ type, name: "standby" })).receive();
-      await publish("0");
-      await first.count(1);
-      first.leave();
-      await sim.sleep(100);
-      await publish("1");
-      return textsOf(sim, standby, expected.length);
-    },
-  },
 ];
 
-async function attempt(sim: Simulation, { run, version }: Trial, expected: string[], faults?: BrokerOptions["faults"]) {
-  const generation = faults ? (version ?? "0.15") : "0.23";
-  const cluster = await sim.startCluster({ generation, brokers: 2, failoverMs, faults });
+async function attempt(
+  sim: Simulation,
+  { run }: Pick<Trial, "run">,
+  expected: string[],
+  faults?: BrokerOptions["faults"],
+) {
+  const cluster = await sim.startCluster({ brokers: 2, failoverMs, faults });
   const owner = () => cluster.topics()[0]?.owner ?? 0;
   const isServed = () => cluster.topics()[0]?.servedBy.includes(owner());
   const context: Context = {
@@ -208,9 +93,9 @@ async function attempt(sim: Simulation, { run, version }: Trial, expected: strin
         await cluster.publish(topic, text);
       }
     },
-    async subscribe(overrides) {
+    async subscribe() {
       await sim.eventually(() => expect(isServed()).toEqual(true), shortWaitMs);
-      return subscriber({ topic, over: connectGrpc(sim, cluster.urls[owner()]), ...overrides });
+      return subscriber({ topic, over: connectGrpc(sim, cluster.urls[owner()]) });
     },
     move: () => cluster.moveTopic(topic, 1 - owner()),
   };
@@ -221,10 +106,42 @@ async function attempt(sim: Simulation, { run, version }: Trial, expected: strin
 describe.each(trials)("$fault", (trial) => {
   scenario("does not occur by default", (sim) => attempt(sim, trial, trial.without));
   scenario("occurs if it is listed", (sim) => attempt(sim, trial, trial.with, [trial.fault]));
-  scenario("occurs with all bugs of its version", (sim) => attempt(sim, trial, trial.with, trial.version ?? "0.15.1"));
+  scenario("occurs with all bugs", (sim) => attempt(sim, trial, trial.with, "0.23"));
 });
 
-test("covers the bugs of Danube 0.15.1", () => {
-  // Two more are in redelivery.test.ts and test/unit/testing/consumers/cursors.test.ts.
-  expect(resolveFaults("0.15.1", "0.19").size).toBe(trials.filter(({ version }) => !version).length + 2);
+describe("after a failover", () => {
+  const faults = ["killed-broker-loses-log", "cursor-is-stored-late"] as const;
+
+  /** Two messages are exported, and two more are acknowledged `waitMs` before the owner dies. Four follow the failover. */
+  const failOver = (waitMs: number, closes = false): Pick<Trial, "run"> => ({
+    async run({ sim, cluster, owner, subscribe, publish, move }, expected) {
+      await subscribe();
+      await publish(...numbered(2));
+      await move();
+      const consumer = await subscribe();
+      await publish(...numbered(2, 2));
+      await consumer.ack(...(await consumer.receive().count(4)));
+      await sim.sleep(waitMs);
+      if (closes) {
+        await connectGrpc(sim, cluster.urls[owner()]).consumers.closeConsumer({ consumerId: consumer.id });
+      }
+      await cluster.kill(owner());
+      await sim.sleep(failoverMs + 1_000);
+      await publish(...numbered(4, 4));
+      return textsOf(sim, (await subscribe()).receive(), expected.length);
+    },
+  });
+
+  scenario("a cursor that was not stored repeats the exported messages", (sim) =>
+    attempt(sim, failOver(5_000), ["0", "1", "4", "5", "6", "7"], faults),
+  );
+  scenario("a cursor that was stored after 10 s skips the start of the new log", (sim) =>
+    attempt(sim, failOver(11_000), ["6", "7"], faults),
+  );
+  scenario("a cursor that was stored when its consumer closed skips it too", (sim) =>
+    attempt(sim, failOver(0, true), ["6", "7"], faults),
+  );
+  scenario("without cursor-is-stored-late, nothing is repeated or skipped", (sim) =>
+    attempt(sim, failOver(11_000), numbered(4, 4), ["killed-broker-loses-log"]),
+  );
 });

@@ -10,7 +10,7 @@ const letters = `${topic}-dlq`;
 
 /** A consumer of a topic with an intent. */
 async function start(sim: Simulation, intent: NewTopicOptions["intent"], options: BrokerOptions = {}) {
-  const cluster = await sim.startCluster({ generation: "0.17", ...options });
+  const cluster = await sim.startCluster(options);
   await cluster.createTopic(topic, { intent });
   const consumer = await subscriber({ topic, over: connectGrpc(sim, cluster.urls[ownerOf(cluster, topic)]) });
   return { cluster, consumer };

@@ -1,6 +1,5 @@
 import { expect } from "vitest";
 import { ConsumerRequest_SubscriptionType as Type } from "../../../gen/danube/danube_api_pb.ts";
-import type { BrokerGeneration, BrokerOptions } from "../../../src/entries/testing.ts";
 import { subscriber } from "../../support/grpc-consumers.ts";
 import { connectGrpc } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -10,13 +9,8 @@ const topic = "/default/orders";
 const redeliveryMs = 300;
 
 /** A consumer with one unacknowledged message whose ack deadline it can extend. */
-async function start(
-  sim: Simulation,
-  type: Type = Type.Exclusive,
-  generation: BrokerGeneration = "0.17",
-  faults: BrokerOptions["faults"] = [],
-) {
-  const broker = await sim.startCluster({ generation, redeliveryMs, faults });
+async function start(sim: Simulation, type: Type = Type.Exclusive) {
+  const broker = await sim.startCluster({ redeliveryMs });
   await broker.createTopic(topic);
   const conn = connectGrpc(sim, broker.urls[0]);
   const consumer = await subscriber({ topic, type, over: conn });
@@ -64,19 +58,6 @@ scenario("does not extend the deadline of an acknowledged message", async (sim) 
   const fixture = await start(sim);
   await fixture.consumer.ack(fixture.message);
   expect(await fixture.extend(400)).toMatchObject({ requestId: 7n, success: false, newDeadlineMs: 0n });
-});
-
-scenario("redelivery-waits-for-publish: ExtendVisibility blocks until the next publish", async (sim) => {
-  const fixture = await start(sim, Type.Exclusive, "0.17", ["redelivery-waits-for-publish"]);
-  await fixture.broker.publish(topic, "newest");
-  await fixture.consumer.ack(...(await fixture.stream.count(2)).slice(1));
-  let hasResponded = false;
-  const extending = fixture.extend(1_000).then(({ success }) => (hasResponded = success));
-  await sim.sleep(200);
-  expect(hasResponded).toBe(false);
-  await fixture.broker.publish(topic, "next");
-  await extending;
-  expect(hasResponded).toBe(true);
 });
 
 scenario("ReportProgress extends the ack deadline", async (sim) => {

@@ -1,7 +1,6 @@
 import { createClient } from "@connectrpc/connect";
 import { describe, expect } from "vitest";
 import {
-  Discovery,
   DispatchStrategy,
   ProducerService,
   ConsumerRequest_SubscriptionType as Type,
@@ -19,7 +18,7 @@ const topic = "/default/orders";
 const subscription = "s";
 
 async function start(sim: Simulation, faults: BrokerOptions["faults"]) {
-  const cluster = await sim.startCluster({ generation: "0.19", brokers: 3, faults });
+  const cluster = await sim.startCluster({ brokers: 3, faults });
   const transportTo = (broker: number) => sim.spawn().modules.createTransport(cluster.urls[broker] as string);
   const subscribe = (broker = ownerOf(cluster, topic), type: Type = Type.Exclusive) =>
     subscriber({ topic, subscription, type, over: connectGrpc(sim, cluster.urls[broker]) });
@@ -51,14 +50,6 @@ async function start(sim: Simulation, faults: BrokerOptions["faults"]) {
       createClient(ProducerService, transportTo(broker))
         .createProducer({ topicName: topic, producerName: "p", dispatchStrategy: DispatchStrategy.Reliable })
         .then(() => undefined, String),
-    /** Returns the owner according to each broker. */
-    owners: () =>
-      Promise.all(
-        cluster.urls.map(async (_, broker) => {
-          const { connectUrl } = await createClient(Discovery, transportTo(broker)).topicLookup({ topic });
-          return cluster.urls.indexOf(connectUrl);
-        }),
-      ),
     /** Acknowledges two of three messages, moves the topic to broker 1, and returns what arrives there. */
     async receiveAfterMove(beforeMove?: () => Promise<unknown>): Promise<string[]> {
       const consumer = await subscribe();
@@ -77,52 +68,13 @@ async function start(sim: Simulation, faults: BrokerOptions["faults"]) {
 
 const everything = ["c", "d", "e", "f"];
 
-describe("overlapping-creations-assign-twice", () => {
-  const faults = ["overlapping-creations-assign-twice"] as const;
-
-  scenario("a second owner loads the topic later, and has a separate log", async (sim) => {
-    const { createProducer, owners, subscribe, publish } = await start(sim, faults);
-    const errors = await Promise.all([createProducer(2), sim.sleep(40).then(() => createProducer(2))]);
-    expect(errors).toEqual(Array(2).fill(expect.stringContaining("metadata was created")));
-    await sim.sleep(100);
-    expect(await owners()).toEqual([0, 0, 0]);
-    await sim.sleep(500);
-    expect(await owners()).toEqual([0, 1, 0]);
-    const streams = [(await subscribe(0)).receive(), (await subscribe(1)).receive()];
-    await publish("a");
-    await sim.sleep(1_000);
-    expect(streams.map((stream) => stream.texts())).toEqual([["a"], []]);
-  });
-
-  scenario("affects the admin API, and outlasts a restart", async (sim) => {
-    const { cluster, admin, owners } = await start(sim, faults);
-    await Promise.all([0, 1].map((broker) => admin(broker).createTopic({ name: topic })));
-    await sim.sleep(1_000);
-    await cluster.restart(1);
-    expect(await owners()).toEqual([0, 1, 0]);
-    expect((await admin(2).listBrokerTopics({ brokerId: "1" })).topics).toMatchObject([{ name: topic }]);
-  });
-
-  for (const [title, enabled, gapMs] of [
-    ["unless it is listed", "0.19", 0],
-    ["for consecutive creations", faults, 60],
-  ] as const) {
-    scenario(`does not occur ${title}`, async (sim) => {
-      const { createProducer, owners } = await start(sim, enabled);
-      await Promise.all([createProducer(2), sim.sleep(gapMs).then(() => createProducer(2))]);
-      await sim.sleep(1_000);
-      expect(await owners()).toEqual([0, 0, 0]);
-    });
-  }
-});
-
 describe("early-producer-opens-second-log", () => {
   const faults = ["early-producer-opens-second-log"] as const;
 
   for (const [title, enabled, waitMs, expected] of [
     ["loses the backlog and skips messages after the next move", faults, 0, ["f"]],
     ["does not occur after the owner has loaded the topic", faults, 100, everything],
-    ["does not occur unless it is listed", "0.19", 0, everything],
+    ["does not occur unless it is listed", [], 0, everything],
   ] as const) {
     scenario(title, async (sim) => {
       const { cluster, createProducer, receiveAfterMove } = await start(sim, enabled);
@@ -179,7 +131,7 @@ describe("log-query-opens-stale-log", () => {
     });
   }
   scenario("does not occur unless it is listed", async (sim) => {
-    expect(await receiveAfter(sim, inMove(timeRange), "0.23")).toEqual(everything);
+    expect(await receiveAfter(sim, inMove(timeRange), [])).toEqual(everything);
   });
 });
 

@@ -7,7 +7,7 @@ import { withBroker } from "./grpc-fixture.ts";
 const timeout = { timeout: 300_000 };
 
 test("delivers an unacknowledged message six times in total", timeout, () =>
-  withBroker("0.15.1", async ({ publisher, subscriber, sleep, now }) => {
+  withBroker("0.23", async ({ publisher, subscriber, sleep, now }) => {
     const { topic, send } = await publisher();
     const consumer = await subscriber({ topic });
     const stream = consumer.receive();
@@ -15,7 +15,7 @@ test("delivers an unacknowledged message six times in total", timeout, () =>
     await send("0", "1");
     const [, second] = await stream.count(2);
     await consumer.ack(...(second ? [second] : []));
-    // Brokers check twice a second, and only while there are new messages.
+    // Brokers check twice a second.
     const arrivals: number[] = [];
     const deliveryCount = () => stream.texts().filter((text) => text === "0").length;
     for (let deliveries = 2; deliveries <= 6; deliveries++) {
@@ -50,7 +50,7 @@ test.each([
   ["exclusive", Type.Exclusive],
   ["shared", Type.Shared],
 ] as const)("%s: redelivers a nacked message with exponential backoff", timeout, (_, type) =>
-  withBroker("0.15.1", async ({ publisher, subscriber, sleep, now }) => {
+  withBroker("0.23", async ({ publisher, subscriber, sleep, now }) => {
     const { topic, send } = await publisher();
     const consumer = await subscriber({ topic, type });
     const stream = consumer.receive();
@@ -69,7 +69,7 @@ test.each([
 );
 
 test("delays redelivery for the duration specified in a nack", () =>
-  withBroker("0.15.1", async ({ publisher, subscriber, sleep, now }) => {
+  withBroker("0.23", async ({ publisher, subscriber, sleep, now }) => {
     const { topic, send } = await publisher();
     const consumer = await subscriber({ topic });
     const stream = consumer.receive();
@@ -85,20 +85,3 @@ test("delays redelivery for the duration specified in a nack", () =>
     expect(now() - nackedAt).toBeGreaterThanOrEqual(2_995);
     expect(new Set(stream.texts().slice(10))).toEqual(new Set(numbered(10)));
   }));
-
-test.each([
-  [0, 40],
-  [3, 32],
-])("on a topic with %i existing messages, responds to %i of 40 nacks from a new subscription", (count, expected) =>
-  withBroker("0.15.1", async ({ connection, publisher, subscriber, sleep }) => {
-    const { topic, send } = await publisher();
-    await send(...numbered(count));
-    const conn = connection();
-    const stream = (await subscriber({ topic, over: conn })).receive();
-    await stream.accepted;
-    await sleep(1_500);
-    const request = { subscriptionName: "s", msgId: { topicName: topic, topicOffset: 99n } };
-    const nacks = await Promise.allSettled(numbered(40).map(() => conn.consumers.nack(request, { timeoutMs: 2_000 })));
-    expect(nacks.filter(({ status }) => status === "fulfilled")).toHaveLength(expected);
-  }),
-);

@@ -4,9 +4,10 @@ import { expect, test } from "vitest";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { connect } from "../../../src/entries/main.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
+import { connection, numbered, subscriber } from "./consumers/fixture.ts";
 
 test("ExplainConsumerStall reports a subscription's consumers and backlog", async () => {
-  await using broker = await startBroker({ generation: "0.17" });
+  await using broker = await startBroker();
   const topic = "/default/orders";
   await broker.createTopic(topic);
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
@@ -28,8 +29,17 @@ test("ExplainConsumerStall reports a subscription's consumers and backlog", asyn
   await expect.poll(explain).toMatchObject(abandoned);
 });
 
-test("ExplainConsumerStall is unimplemented before Danube 0.17", async () => {
-  await using broker = await startBroker({ generation: "0.15" });
+test("ExplainConsumerStall counts the backlog from the oldest unacknowledged message", async () => {
+  await using broker = await startBroker();
+  const topic = "/default/orders";
+  await broker.createTopic(topic);
+  const consumer = await subscriber({ topic, over: connection(broker.urls[0]) });
+  const stream = consumer.receive();
+  await Promise.all(numbered(4).map((text) => broker.publish(topic, text)));
+  await consumer.ack(...(await stream.count(4)).toSpliced(1, 1));
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
-  await expect(admin.explainConsumerStall({ topic: "/default/a", subscription: "s" })).rejects.toThrow("unimplemented");
+  expect(await admin.explainConsumerStall({ topic, subscription: "s" })).toMatchObject({
+    backlog: 3n,
+    inFlightCount: 1n,
+  });
 });

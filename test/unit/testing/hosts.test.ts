@@ -40,3 +40,8 @@ test("defaults the connectUrl scheme to http, like real brokers", () => {
   expect(resolveBrokerOptions({ connectUrl: "https://danube.example" }).connectUrl).toBe("https://danube.example");
   expect(resolveBrokerOptions({}).connectUrl).toBeUndefined();
 });
+
+test("refuses two proxies", async () => {
+  const options = { proxy: true, connectUrl: "http://danube.example:6650" };
+  await expect(startBroker(options)).rejects.toThrow(/cannot be combined with "connectUrl"/);
+});

@@ -1,18 +1,17 @@
-import { Code, createClient } from "@connectrpc/connect";
+import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { expect, test } from "vitest";
 import { DispatchStrategy, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import { connectAdmin } from "../../../src/entries/admin.ts";
 import { startBroker } from "../../../src/entries/testing.ts";
-import { connection, subscriber } from "./consumers/fixture.ts";
-import { failure } from "./generations.ts";
+import { connection, failure, subscriber } from "./consumers/fixture.ts";
 
 // test/simulation/broker/intents.test.ts covers the failure policies of the intents.
 
-const topic = "/default/jobs";
+const _topic = "/default/jobs";
 
 test("applies the topic intent passed to the admin API", async () => {
-  await using broker = await startBroker({ generation: "0.17" });
+  await using broker = await startBroker();
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await admin.createTopic({ name: "/default/live", intent: "realtime" });
   await admin.createTopic({ name: "/default/kept", intent: "Firehose", dispatchStrategy: DispatchStrategy.Reliable });
@@ -36,26 +35,17 @@ test("applies the topic intent passed to the admin API", async () => {
     poisonPolicy: "dead-letter",
     deadLetterTopic: "/default/jobs-part-1-dlq",
   });
-  expect(await failure(admin.createTopic({ name: "/default/x", intent: "fast" }))).toEqual([
-    Code.InvalidArgument,
-    "invalid stream intent: unknown stream intent 'fast' (expected: realtime, event_stream, task_queue, audit_log)",
-  ]);
-  expect(await failure(admin.createPartitionedTopic({ baseName: "/default/jobs", partitions: 3 }))).toEqual([
-    Code.NotFound,
-    expect.stringMatching(/^Unable to create the topic \/default\/jobs-part-0 due to .*already exists/),
-  ]);
+  expect(await failure(admin.createTopic({ name: "/default/x", intent: "fast" }))).toBe(
+    "InvalidArgument: invalid stream intent: unknown stream intent 'fast' (expected: realtime, event_stream, task_queue, audit_log)",
+  );
+  expect(await failure(admin.createPartitionedTopic({ baseName: "/default/jobs", partitions: 3 }))).toMatch(
+    /^NotFound: Unable to create the topic \/default\/jobs-part-0 due to .*already exists/,
+  );
 });
 
-test("does not support topic intents before Danube 0.17", async () => {
-  await using broker = await startBroker({ generation: "0.15" });
-  const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
-  await admin.createTopic({ name: topic, intent: "task_queue" });
-  expect(broker.topics()).toMatchObject([{ topic, dispatch: "non-reliable" }]);
-  await expect(broker.createTopic("/default/a", { intent: "task_queue" })).rejects.toThrow(
-    /"intent" requires Danube 0\.17 or later/,
-  );
-  await using newer = await startBroker({ generation: "0.17" });
-  const both = newer.createTopic("/default/a", { intent: "task_queue", dispatch: "reliable" });
+test("createTopic() rejects an unknown intent, or one beside a dispatch", async () => {
+  await using broker = await startBroker();
+  const both = broker.createTopic("/default/a", { intent: "task_queue", dispatch: "reliable" });
   await expect(both).rejects.toThrow(/specify only one/);
-  await expect(newer.createTopic("/default/a", { intent: "fast" as "realtime" })).rejects.toThrow(/must be one of/);
+  await expect(broker.createTopic("/default/a", { intent: "fast" as "realtime" })).rejects.toThrow(/must be one of/);
 });

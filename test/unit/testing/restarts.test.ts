@@ -29,24 +29,16 @@ test("keeps messages if the topic is unloaded while the topic owner restarts", a
   expect(after.status().handled).toBe(1);
 });
 
-test.each([
-  ["0.17", []],
-  ["0.19", [0]],
-] as const)(
-  "Danube %s matches the real broker's topic reloading after a standalone restart",
-  async (generation, servedBy) => {
-    await using broker = await startBroker({ generation });
-    await using danube = connect({ brokers: broker.urls, onEvent() {} });
-    const topic = "/default/standalone";
-    await publishUnread(broker, danube, topic);
-    await broker.restart(0);
-    expect(broker.topics()).toMatchObject([{ topic, servedBy }]);
-    if (servedBy.length > 0) {
-      const after = await danube.subscribe({ topic, subscription: "s" });
-      for await (const { text } of after.messages({ limit: 1, forMs: 5_000 })) {
-        expect(text()).toBe("here");
-      }
-      expect(after.status().handled).toBe(1);
-    }
-  },
-);
+test("a standalone broker serves its topics and messages after a restart", async () => {
+  await using broker = await startBroker({ faults: "0.23" });
+  await using danube = connect({ brokers: broker.urls, onEvent() {} });
+  const topic = "/default/standalone";
+  await publishUnread(broker, danube, topic);
+  await broker.restart(0);
+  expect(broker.topics()).toMatchObject([{ topic, servedBy: [0] }]);
+  const after = await danube.subscribe({ topic, subscription: "s" });
+  for await (const { text } of after.messages({ limit: 1, forMs: 5_000 })) {
+    expect(text()).toBe("here");
+  }
+  expect(after.status().handled).toBe(1);
+});

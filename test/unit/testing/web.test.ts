@@ -7,7 +7,7 @@ const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 
 async function start(options = {}, clientOptions = {}) {
-  const broker = await startBroker({ generation: "0.19", web: true, ...options });
+  const broker = await startBroker({ web: true, ...options });
   const url = String(broker.webUrl);
   const danube = connectWeb({ brokers: url, ...clientOptions });
   onTestFinished(async () => {
@@ -26,7 +26,6 @@ async function take(subscription: Subscription, limit: number) {
 test.each([
   ["one broker", {}],
   ["a cluster", { brokers: 3 }],
-  ["a Danube 0.15 cluster", { brokers: 3, generation: "0.15" }],
   ["a cluster behind a proxy", { brokers: 3, proxy: true }],
 ])("a web client publishes to and consumes from a partitioned topic on %s", { tags: "sampled" }, async (_, options) => {
   const { broker, danube } = await start(options);
@@ -147,7 +146,6 @@ test.each([
   [{ web: { origins: ["https://*.example.com"] } }, /must contain origins/],
   [{ web: { origins: ["localhost:5173"] } }, /must contain origins/],
   [{ web: { origins: ["https://example.com/app"] } }, /must contain origins/],
-  [{ web: true, generation: "0.6" }, /"web" requires Danube 0\.7\.3 or later/],
 ])("rejects the options %j", async (options, message) => {
   await expect(startBroker(options as BrokerOptions)).rejects.toThrow(message);
 });

@@ -6,13 +6,13 @@ import { connectAdmin } from "../../../../src/entries/admin.ts";
 import { connect } from "../../../../src/entries/main.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
-import { connection, eventually, numbered, sleep, subscriber } from "./fixture.ts";
+import { connection, eventually, numbered, subscriber } from "./fixture.ts";
 
 const topic = "/default/orders";
 
 /** Kills a broker whose subscription has acknowledged 53 messages, with its cursor last stored at 50. */
 async function killedAt53(options: BrokerOptions) {
-  const broker = await startBroker({ generation: "0.19", ...options });
+  const broker = await startBroker({ ...options });
   const subscribe = () => subscriber({ topic, over: connection(broker.urls[0]) });
   await broker.createTopic(topic);
   for (const texts of [numbered(50), numbered(3, 50)]) {
@@ -37,48 +37,27 @@ test.each([
   await eventually(fixture.stream.texts, [...expected]);
 });
 
-test("skips messages if the stored cursor is beyond the end of a new log", async () => {
-  await using fixture = await killedAt53({ faults: ["cursor-is-stored-late", "killed-broker-loses-log"] });
-  for (const text of numbered(52)) {
-    await fixture.broker.publish(topic, text);
-  }
-  await eventually(fixture.stream.texts, ["50", "51"]);
+test("a broker that restarts before the failover keeps its log", async () => {
+  await using fixture = await killedAt53({ brokers: 2, failoverMs: 60_000, faults: "0.23" });
+  await eventually(fixture.stream.texts, ["50", "51", "52"]);
 });
 
-test("blocks the topic on Danube 0.15.1 if the stored cursor is beyond the end of a new log", async () => {
-  await using fixture = await killedAt53({ generation: "0.15", mode: "cluster", faults: "0.15.1" });
-  await fixture.stream.accepted;
-  let acknowledged = 0;
-  for (const text of numbered(40)) {
-    await Promise.race([fixture.broker.publish(topic, text).then(() => acknowledged++), sleep(100)]);
-  }
-  expect([acknowledged, fixture.stream.texts()]).toEqual([33, []]);
-});
-
-test.each([
-  ["0.17", 10],
-  ["0.19", 0],
-] as const)("Danube %s reports a backlog of %i after ten messages are acknowledged", async (generation, backlog) => {
-  await using broker = await startBroker({ generation });
+test("reports no backlog after ten messages are acknowledged", async () => {
+  await using broker = await startBroker();
   await using danube = connect(broker.urls);
   await using admin = connectAdmin(broker.adminUrl);
   const orders = await danube.subscribe({ topic, subscription: "s", create: { dispatch: "reliable" } });
-  await danube.subscribe({ topic, subscription: "shop/billing" });
   await Promise.all(numbered(10).map((text) => broker.publish(topic, text)));
   await orders.run(() => {}, { limit: 10 });
   await broker.acknowledged(topic, "s");
-  expect(await admin.subscriptions.explain(topic, "s")).toMatchObject([{ backlog, consumers: 1 }]);
-  expect(await admin.subscriptions.explain(topic, "shop/billing")).toMatchObject([{ status: "unknown" }]);
-  await expect(admin.subscriptions.seek(topic, "shop/billing", 0)).rejects.toMatchObject({
-    code: "EXCLUSIVE_CONSUMER",
-  });
+  expect(await admin.subscriptions.explain(topic, "s")).toMatchObject([{ backlog: 0, consumers: 1 }]);
 });
 
 test.each([
   [[], "customer"],
   [["replay-drops-key-and-schema"], undefined],
 ] as const)("with faults %j, a replayed dead letter has the key %s", async (faults, key) => {
-  await using broker = await startBroker({ generation: "0.17", faults });
+  await using broker = await startBroker({ faults });
   const admin = createClient(TopicAdmin, createGrpcTransport({ baseUrl: broker.adminUrl }));
   await Promise.all([topic, "/default/dead"].map((name) => broker.createTopic(name)));
   await broker.publish("/default/dead", "order", { key: "customer" });
@@ -87,7 +66,7 @@ test.each([
 });
 
 test("a name with a trailing slash shares the stored cursor, and overwrites it only if it has advanced", async () => {
-  await using broker = await startBroker({ generation: "0.15", faults: ["cursor-is-stored-late"] });
+  await using broker = await startBroker({ faults: ["cursor-is-stored-late"] });
   await broker.createTopic(topic);
   async function open(subscription: string) {
     await eventually(() => broker.topics()[0]?.servedBy.length, 1);

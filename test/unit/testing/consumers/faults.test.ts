@@ -7,7 +7,7 @@ import {
   ConsumerRequest_SubscriptionType as Type,
 } from "../../../../gen/danube/danube_api_pb.ts";
 import { startBroker } from "../../../../src/testing/start.ts";
-import { resolveFaults } from "../../../../src/testing/state/broker-faults.ts";
+import { brokerFaults, resolveFaults } from "../../../../src/testing/state/broker-faults.ts";
 import type { BrokerOptions } from "../../../../src/testing/types.ts";
 import { connection, numbered, sleep, subscriber } from "./fixture.ts";
 
@@ -20,7 +20,7 @@ test("emulates unread-stream-blocks-subscription", async () => {
     [[], numbered(30)],
     [["unread-stream-blocks-subscription"], expect.toSatisfy(({ length }) => length > 0 && length < 15)],
   ] as const) {
-    await using broker = await startBroker({ generation: "0.17", maxUnackedMessages: 100, faults });
+    await using broker = await startBroker({ maxUnackedMessages: 100, faults });
     await broker.createTopic(topic);
     const type = Type.Shared;
     const session = connect(broker.urls[0] as string);
@@ -44,41 +44,17 @@ test("emulates unread-stream-blocks-subscription", async () => {
   }
 });
 
-test("each emulated broker version enables only the faults that affect that version", () => {
-  const fixedFaults = (version: "0.17" | "0.19") => {
-    const remaining = resolveFaults(version, "0.19");
-    return [...resolveFaults("0.15.1", "0.19")].filter((fault) => !remaining.has(fault));
-  };
-  expect(fixedFaults("0.17")).toEqual(["unread-stream-blocks-topic", "lag-is-lost"]);
-  expect(fixedFaults("0.19")).toEqual([
-    "unread-stream-blocks-topic",
-    "lag-is-lost",
-    "redelivery-waits-for-publish",
-    "resumed-subscription-stops",
-    "killed-broker-loses-log",
-    "standby-never-takes-over",
-    "cursor-is-stored-late",
-    "new-subscription-waits-for-publish",
-  ]);
-  for (const version of ["0.17", "0.19"] as const) {
-    expect(resolveFaults(version, "0.19")).toContain("unread-stream-blocks-subscription");
-  }
-});
-
-test("the faults of Danube 0.23 are only those that it still has", () => {
-  expect([...resolveFaults("0.23", "0.23")]).toEqual([
-    "unread-stream-blocks-subscription",
-    "sixth-delivery-stops-subscription",
-    "seek-leaves-stream-open",
-    "replay-drops-key-and-schema",
-  ]);
-  expect([...resolveFaults(undefined, "0.23")]).toEqual([]);
+test('"0.23" enables every bug that does not depend on the storage backend', () => {
+  expect(new Set(brokerFaults).difference(resolveFaults("0.23"))).toEqual(new Set(["cold-reads-give-up"]));
+  expect(resolveFaults(undefined).size).toBe(0);
 });
 
 test("rejects unknown faults", async () => {
   const startWithFaults = (faults: unknown) => startBroker({ faults } as BrokerOptions);
-  await expect(startWithFaults(["idle"])).rejects.toThrow('"faults" must be one of "unread-stream-blocks-topic", ');
+  await expect(startWithFaults(["idle"])).rejects.toThrow(
+    '"faults" must be one of "unread-stream-blocks-subscription", ',
+  );
   await expect(startWithFaults("0.15")).rejects.toThrow(
-    '"faults" must be one of "0.15.1", "0.17", "0.19", "0.23" or an array of fault names; received "0.15"',
+    '"faults" must be "0.23" or an array of fault names; received "0.15"',
   );
 });

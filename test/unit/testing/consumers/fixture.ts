@@ -24,12 +24,12 @@ export function eventually<T>(read: () => T | Promise<T>, expected: T, timeout =
 
 let url = realUrl;
 
-/** Starts the broker for a test file. A real broker must be of the release that `faults` names. */
-export function useBroker(faults: "0.15.1" | "0.23" = "0.23"): void {
+/** Starts the broker for a test file. */
+export function useBroker(): void {
   if (realUrl) {
     return;
   }
-  const starting = startBroker({ generation: faults === "0.23" ? "0.23" : "0.15", faults });
+  const starting = startBroker({ faults: "0.23" });
   beforeAll(async () => {
     url = (await starting).urls[0];
   });
@@ -38,7 +38,7 @@ export function useBroker(faults: "0.15.1" | "0.23" = "0.23"): void {
 
 let topics = 0;
 
-/** Returns a new topic name that is not a prefix of any other. */
+/** Returns a new topic name. */
 export function newTopicName(): string {
   return `/default/consumers-${process.pid}-${Date.now()}-${++topics}-`;
 }

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { type BrokerGeneration, startBroker } from "../../../../src/entries/testing.ts";
+import { startBroker } from "../../../../src/entries/testing.ts";
 import { connection, failure, subscriber } from "./fixture.ts";
 
 const topic = "/default/orders";
 
 // test/simulation/broker/leases.test.ts covers the deadlines.
 
-async function start(generation: BrokerGeneration = "0.17") {
-  const broker = await startBroker({ generation });
+async function start() {
+  const broker = await startBroker();
   await broker.createTopic(topic);
   const conn = connection(broker.urls[0]);
   await subscriber({ topic, over: conn });
@@ -22,18 +22,11 @@ test.concurrent("rejects ExtendVisibility for an unknown subscription", async ()
   );
 });
 
-test.concurrent.each([
-  ["0.15", "Unimplemented: ", /^Canceled/],
-  ["0.17", "InvalidArgument: missing msg_id", /^InvalidArgument: missing msg_id$/],
-  ["0.19", "InvalidArgument: missing msg_id", /^InvalidArgument: missing msg_id$/],
-] as const)(
-  "Danube %s rejects acks and deadline extensions that have no message ID",
-  async (generation, extending, acknowledging) => {
-    await using fixture = await start(generation);
-    const { consumers } = fixture.conn;
-    expect(await failure(consumers.extendVisibility({ subscriptionName: "s" }))).toBe(extending);
-    expect(await failure(consumers.ack({ subscriptionName: "s" }))).toMatch(acknowledging);
-    expect(await failure(consumers.nack({ subscriptionName: "s" }))).toMatch(acknowledging);
-    expect(fixture.broker.calls("ExtendVisibility")).toBe(1);
-  },
-);
+test.concurrent("rejects acks and deadline extensions that have no message ID", async () => {
+  await using fixture = await start();
+  const { extendVisibility, ack, nack } = fixture.conn.consumers;
+  for (const call of [extendVisibility, ack, nack]) {
+    expect(await failure(call({ subscriptionName: "s" }))).toBe("InvalidArgument: missing msg_id");
+  }
+  expect(fixture.broker.calls("ExtendVisibility")).toBe(1);
+});

@@ -8,7 +8,7 @@ import { connection, failure, type Stream, sleep, subscriber } from "./fixture.t
 const topic = "/default/orders";
 
 async function start(options: BrokerOptions = {}) {
-  const broker = await startBroker({ generation: "0.17", loadMs: 1, ...options });
+  const broker = await startBroker({ loadMs: 1, ...options });
   await broker.createTopic(topic);
   const owner = () => broker.topics()[0]?.owner ?? 0;
   const openConnection = () => connection(broker.urls[owner()]);
@@ -43,16 +43,6 @@ test.concurrent.each([
   await fixture.broker.acknowledged(topic, "s");
   expect(stream.texts().sort()).toEqual(["1", "3"]);
   expect(offsetsOf(stream).sort()).toEqual([1, 3]);
-});
-
-test.concurrent("Danube 0.15 ignores deadlines and does not implement the task RPCs", async () => {
-  await using fixture = await start({ generation: "0.15" });
-  const stream = (await fixture.subscribe()).receive();
-  await fixture.publish("0", { "x-danube-deadline-ms": "1" });
-  await stream.count(1);
-  const { consumers } = fixture.openConnection();
-  expect(await failure(consumers.reportProgress({}))).toBe("Unimplemented: ");
-  expect(await failure(consumers.cancelTaskTree({}))).toBe("Unimplemented: ");
 });
 
 test.concurrent("stops delivering the messages of a canceled task to any subscription", async () => {
