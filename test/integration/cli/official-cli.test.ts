@@ -26,10 +26,10 @@ test("reads saved contexts and DANUBE_ENDPOINT only if --context is set", () => 
   expect(errorSpy.mock.calls).toEqual([[expect.stringMatching(/DANUBE_ENDPOINT .* --context current/)]]);
 });
 
-test.each(["broker list", "up standalone"])("reports that %s is a command of the official Danube CLI", async (line) => {
+test.each(["broker list", "up standalone"])("rejects %s, a command of Danube's own program", async (line) => {
   expect(await run(line.split(" "))).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining("the official Danube CLI"),
+    stderr: expect.stringMatching(/^danube: (unknown command|unexpected argument)/),
   });
 });
 

@@ -14,7 +14,7 @@ function errorMessageFor(options: unknown): string {
 describe("connectAdmin() options", () => {
   const urls = (options: AdminOptions | string) => resolveAdminOptions(options).urls;
 
-  test("expands a bare host name into admin and client URLs", () => {
+  test("adds the client port to a bare host name", () => {
     expect(urls("broker")).toEqual(["http://broker:6650"]);
     expect(urls("[::1]")).toEqual(["http://[::1]:6650"]);
     expect(urls("broker:1234")).toEqual(["http://broker:1234"]);
