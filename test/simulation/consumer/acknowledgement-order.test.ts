@@ -8,7 +8,7 @@ const trials = (["shared", "exclusive", "failover"] as const).flatMap((type) =>
 );
 
 scenario.each(trials)("a clean restart repeats nothing if the first Ack is slow: %j", async (sim, { type, count }) => {
-  const { app, cluster, danube } = await setUp(sim, { generation: "0.15", faults: ["redelivery-waits-for-publish"] });
+  const { app, cluster, danube } = await setUp(sim);
   const billing = { topic, subscription: "billing", type };
   const { send } = await app.connect().createProducer({ topic, subscriptions: [{ name: "billing", type }] });
   const first = await danube.subscribe(billing);
@@ -29,34 +29,31 @@ scenario.each(trials)("a clean restart repeats nothing if the first Ack is slow:
   expect(warningsOf(danube)).toEqual([]);
 });
 
-scenario("holds back only one Ack of the broker's window of ten", async (sim) => {
+scenario("a consumer uses the broker's whole window of ten", async (sim) => {
   const { cluster } = await setUp(sim);
   await cluster.createTopic(topic);
   const billing = await sim.spawn({ rttMs: 50 }).connect().subscribe({ topic, subscription: "billing" });
   await Promise.all(Array.from({ length: 450 }, () => cluster.publish(topic, "order")));
   const startedAt = sim.now();
   await texts(billing, 450);
-  expect(sim.now() - startedAt).toBeLessThan((450 / 9 + 2) * 50);
+  expect(sim.now() - startedAt).toBeLessThan((450 / 10 + 2) * 50);
 });
 
-scenario.each([10, 20, 50])(
-  "a batch does not wait for the held Ack's slot at a round trip of %i ms",
-  async (sim, rttMs) => {
-    const { cluster } = await setUp(sim);
-    await cluster.createTopic(topic);
-    const billing = await sim.spawn({ rttMs }).connect().subscribe({ topic, subscription: "billing" });
-    await Promise.all(Array.from({ length: 450 }, () => cluster.publish(topic, "order")));
-    const startedAt = sim.now();
-    let count = 0;
-    for await (const batch of billing.batches()) {
-      count += batch.length;
-      if (count === 450) {
-        break;
-      }
+scenario.each([10, 20, 50])("batches use the whole window at a round trip of %i ms", async (sim, rttMs) => {
+  const { cluster } = await setUp(sim);
+  await cluster.createTopic(topic);
+  const billing = await sim.spawn({ rttMs }).connect().subscribe({ topic, subscription: "billing" });
+  await Promise.all(Array.from({ length: 450 }, () => cluster.publish(topic, "order")));
+  const startedAt = sim.now();
+  let count = 0;
+  for await (const batch of billing.batches()) {
+    count += batch.length;
+    if (count === 450) {
+      break;
     }
-    expect(sim.now() - startedAt).toBeLessThan((450 / 9 + 5) * rttMs);
-  },
-);
+  }
+  expect(sim.now() - startedAt).toBeLessThan((450 / 10 + 5) * rttMs);
+});
 
 scenario.slow.each([2, 3, 5])("%i replicas of a shared subscription use the whole window", async (sim, replicas) => {
   const { cluster } = await setUp(sim);

@@ -2,15 +2,14 @@ import { expect } from "vitest";
 import type { SubscribeOptions, Subscription } from "../../../src/entries/main.ts";
 import { failoverMs, ownerOf, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
-import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
+import type { Simulation } from "../harness/simulation.ts";
 
-// Workarounds for the bugs of Danube 0.15.1. For bugs that only cause a warning, see MESSAGES_MISSED in
-// warnings.test.ts.
+// Consumers of brokers that have all known bugs.
 
 const topic = "/default/orders";
 
 async function start(sim: Simulation) {
-  const cluster = await sim.startCluster({ generation: "0.15", brokers: 2, failoverMs, faults: "0.15.1" });
+  const cluster = await sim.startCluster({ brokers: 2, failoverMs, faults: "0.23" });
   await cluster.createTopic(topic);
   return {
     cluster,
@@ -37,55 +36,14 @@ async function take(subscription: Subscription, count: number): Promise<string[]
 
 const numberedTexts = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
-scenario("unread-stream-blocks-topic: a subscription that is never read does not block producers", async (sim) => {
+scenario("unread-stream-blocks-subscription: the client reads its stream before the application does", async (sim) => {
   const { publish, subscribe } = await start(sim);
   const { subscription } = await subscribe();
   // More data than an unread stream can buffer.
   const texts = numberedTexts(60).map((text, i) => (i < 10 ? text.padStart(500_000) : text));
   await publish(...texts);
   expect(await take(subscription, 60)).toEqual(texts);
-  // After 25 s the stream is reopened, which would also unblock the topic.
   expect(sim.now()).toBeLessThan(shortWaitMs);
-});
-
-/** Starts subscribing, and fails ReceiveMessages until the returned function is called. */
-async function refuseStream(sim: Simulation, cluster: SimulatedCluster, subscribing: () => void): Promise<() => void> {
-  cluster.fault({ rpc: "Subscribe", delayMs: 500 });
-  subscribing();
-  await sim.eventually(() => expect(cluster.calls("Subscribe")).toEqual(1), shortWaitMs);
-  // The earlier call is only a permission check.
-  const calls = cluster.calls("ReceiveMessages");
-  const end = cluster.fault({ rpc: "ReceiveMessages", code: 14, message: "unavailable", times: 1_000 });
-  await sim.until(() => cluster.calls("ReceiveMessages") > calls, shortWaitMs);
-  return end;
-}
-
-scenario("unread-stream-blocks-topic: retries opening a stream while the topic is blocked", async (sim) => {
-  const { cluster, publish, subscribe } = await start(sim);
-  let subscribing = Promise.resolve<Subscription | undefined>(undefined);
-  const end = await refuseStream(sim, cluster, () => {
-    subscribing = subscribe().then(({ subscription }) => subscription);
-  });
-  const publishing = publish(...numberedTexts(60));
-  await sim.eventually(() => expect(cluster.messages(topic).length).toEqual(38), shortWaitMs);
-  end();
-  const subscription = (await subscribing) as Subscription;
-  await publishing;
-  expect(await take(subscription, 60)).toEqual(numberedTexts(60));
-});
-
-scenario("unread-stream-blocks-topic: an aborted subscribe() does not block producers", async (sim) => {
-  const { cluster, publish, subscribe } = await start(sim);
-  const controller = new AbortController();
-  let subscribing = Promise.resolve<unknown>(undefined);
-  const end = await refuseStream(sim, cluster, () => {
-    subscribing = subscribe({ signal: controller.signal }).catch((error) => error.code);
-  });
-  controller.abort();
-  expect(await subscribing).toBe("CANCELED");
-  end();
-  await publish(...numberedTexts(60));
-  expect(cluster.messages(topic)).toHaveLength(60);
 });
 
 scenario("sixth-delivery-stops-subscription: a message can be nacked more than five times", async (sim) => {
@@ -129,7 +87,7 @@ scenario("sixth-delivery-stops-subscription: a handler may exceed 30 s on a sixt
   expect([...texts, ...(await take(subscription, 1))]).toEqual(["slow", "next", "last"]);
 });
 
-scenario("redelivery-waits-for-publish: redelivers unacknowledged messages on an idle topic", async (sim) => {
+scenario("redelivers unacknowledged messages on an idle topic", async (sim) => {
   const { publish, subscribe } = await start(sim);
   const first = await subscribe();
   await publish("older", "newest");
@@ -148,7 +106,7 @@ scenario("redelivery-waits-for-publish: redelivers unacknowledged messages on an
   expect((await take(second.subscription, 1))[0]).toBe("older");
 });
 
-scenario("resumed-subscription-stops, moved-stream-stays-open: catches up after a topic moves", async (sim) => {
+scenario("catches up after a topic moves", async (sim) => {
   const { cluster, publish, subscribe } = await start(sim);
   const { subscription } = await subscribe();
   const move = async () => {
@@ -185,7 +143,7 @@ scenario.slow("killed-broker-loses-log: does not treat new messages with reused 
   expect([...before, ...(await take(subscription, 3))]).toEqual(numberedTexts(6));
 });
 
-scenario("standby-never-takes-over: a standby takes over when the active consumer disconnects", async (sim) => {
+scenario("a standby takes over when the active consumer disconnects", async (sim) => {
   const { publish, subscribe } = await start(sim);
   const standby = await subscribe();
   const active = await subscribe();

@@ -9,11 +9,9 @@ scenario("stays attached when an abandoned ReceiveMessages call reaches the brok
   const topic = "/default/late-stream";
   await cluster.createTopic(topic);
   const danube = sim.spawn().connect({ attemptTimeoutMs: 100 });
-  // The first call is only a permission check.
-  cluster.fault({ rpc: "ReceiveMessages", code: 5 });
   cluster.fault({ rpc: "ReceiveMessages", delayMs: 400 });
   const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive" });
-  expect(cluster.calls("ReceiveMessages")).toBeGreaterThan(2);
+  expect(cluster.calls("ReceiveMessages")).toBeGreaterThan(1);
   await sim.sleep(500);
   expect(subscription.status().partitions).toMatchObject([{ state: "attached" }]);
   await cluster.publish(topic, "here");

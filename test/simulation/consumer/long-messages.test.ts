@@ -2,7 +2,6 @@ import { Code } from "@connectrpc/connect";
 import { expect } from "vitest";
 import type { FailurePolicy } from "../../../src/entries/admin.ts";
 import type { SubscribeOptions } from "../../../src/entries/main.ts";
-import type { BrokerGeneration } from "../../../src/entries/testing.ts";
 import { connectGrpc, setUp, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -14,8 +13,8 @@ const dead = "/default/dead-reports";
 const names = { topic, subscription: "printer", name: "printer" };
 const durationMs = 120_000;
 
-async function start(sim: Simulation, generation: BrokerGeneration, policy: Partial<FailurePolicy> = {}) {
-  const { cluster, app, danube, admin } = await setUp(sim, { generation });
+async function start(sim: Simulation, generation: policy: Partial<FailurePolicy> = {}) {
+  const { cluster, app, danube, admin } = await setUp(sim);
   await cluster.createTopic(topic);
   await cluster.createTopic(dead);
   await admin.subscriptions.setFailurePolicy(topic, names.subscription, { ackTimeoutMs: 30_000, ...policy });
@@ -34,7 +33,7 @@ async function start(sim: Simulation, generation: BrokerGeneration, policy: Part
 scenario("does not dead-letter a long-running job after one lost connection and one nack", async (sim) => {
   // One less than for the intent "event_stream": the third failure dead-letters the message.
   const policy = { maxRedeliveryCount: 2, poisonPolicy: "dead-letter", deadLetterTopic: dead } as const;
-  const { cluster, app, subscribe, nack } = await start(sim, "0.17", policy);
+  const { cluster, app, subscribe, nack } = await start(sim, policy);
   const reports = await subscribe({ type: "exclusive" });
   let started = 0;
   const running = reports.run(
@@ -46,7 +45,7 @@ scenario("does not dead-letter a long-running job after one lost connection and 
   );
   await cluster.publish(topic, "report");
   await sim.sleep(0.7 * durationMs);
-  expect([cluster.calls("ReceiveMessages"), cluster.calls("ExtendVisibility")]).toEqual([2, 4]);
+  expect([cluster.calls("ReceiveMessages"), cluster.calls("ExtendVisibility")]).toEqual([1, 2]);
   app.link.reset();
   await sim.sleep(1_000);
   expect(reports.status()).toMatchObject({ ready: true, partitions: [{ unacknowledged: 1 }] });
@@ -60,7 +59,7 @@ scenario("does not dead-letter a long-running job after one lost connection and 
 scenario.each(["shared", "exclusive", "key-shared"])(
   "keeps the stream open during a long-running handler (%s)",
   async (sim, type) => {
-    const { cluster, subscribe } = await start(sim, "0.17");
+    const { cluster, subscribe } = await start(sim);
     const reports = await subscribe({ type });
     const streams = cluster.calls("ReceiveMessages");
     const texts: string[] = [];
@@ -84,7 +83,7 @@ scenario.each(["shared", "exclusive", "key-shared"])(
 scenario.each(["Canceled", "Aborted", "ResourceExhausted"])(
   "retries an extension that fails with %s",
   async (sim, status) => {
-    const { cluster, subscribe } = await start(sim, "0.23", {
+    const { cluster, subscribe } = await start(sim, {
       maxRedeliveryCount: 1,
       poisonPolicy: "dead-letter",
       deadLetterTopic: dead,
@@ -100,27 +99,13 @@ scenario.each(["Canceled", "Aborted", "ResourceExhausted"])(
   },
 );
 
-scenario("reopens the stream periodically if the broker does not support ExtendVisibility", async (sim) => {
-  const { cluster, subscribe } = await start(sim, "0.15");
-  const reports = await subscribe({ type: "exclusive" });
-  const running = reports.run(() => sim.sleep(durationMs), { limit: 1 });
-  await cluster.publish(topic, "report");
-  expect(await running).toMatchObject({ handled: 1 });
-  await cluster.acknowledged(topic, names.subscription);
-  // The stream is reopened every 25 s. The other calls are the first stream, two permission checks, and the stream of
-  // the witness.
-  expect(cluster.calls("ReceiveMessages")).toBe(4 + 4);
-  // Once per stream, and for the repair logic before and after Subscribe.
-  expect(cluster.calls("ExtendVisibility")).toBe(2 + 4);
-});
-
 scenario.each([
   ["shared", true],
   ["exclusive", false],
 ])(
   "when another %s consumer acknowledges the message, the handler's signal.aborted is %s",
   async (sim, type, isLost) => {
-    const { cluster, app, subscribe, ack } = await start(sim, "0.17");
+    const { cluster, app, subscribe, ack } = await start(sim);
     const reports = await subscribe({ type });
     const aborted: boolean[] = [];
     const running = reports.run(

@@ -5,16 +5,10 @@ import type { Simulation } from "../harness/simulation.ts";
 // After a health check times out, the consumer moves its stream to a new connection. The old one may still work.
 
 const topic = "/default/prices";
-const cases = [
-  ["0.15", "shared"],
-  ["0.15", "exclusive"],
-  ["0.23", "shared"],
-  ["0.23", "exclusive"],
-] as const;
-type Case = (typeof cases)[number];
+const cases = ["shared", "exclusive"] as const;
 
-async function start(sim: Simulation, generation: Case[0], type: Case[1]) {
-  const cluster = await sim.startCluster({ generation });
+async function start(sim: Simulation, type: (typeof cases)[number]) {
+  const cluster = await sim.startCluster();
   await cluster.createTopic(topic, { dispatch: "non-reliable" });
   const { send } = await sim.spawn().connect().createProducer({ topic });
   const app = sim.spawn({ rttMs: 40, downMbit: 1 });
@@ -45,23 +39,20 @@ async function start(sim: Simulation, generation: Case[0], type: Case[1]) {
   return { cluster, renewals, app, loseConnection, subscription, sent, received, publishFor, publishWhile };
 }
 
-scenario.slow.each(cases)(
-  "delivers every message in order after a link hangs (%s, %s)",
-  async (sim, generation, type) => {
-    const { renewals, app, sent, received, publishFor } = await start(sim, generation, type);
-    const endHang = app.link.hang();
-    await publishFor(15_000);
-    endHang();
-    await publishFor(10_000);
-    await sim.sleep(1_000);
+scenario.slow.each(cases)("delivers every message in order after a link hangs (%s)", async (sim, type) => {
+  const { renewals, app, sent, received, publishFor } = await start(sim, type);
+  const endHang = app.link.hang();
+  await publishFor(15_000);
+  endHang();
+  await publishFor(10_000);
+  await sim.sleep(1_000);
 
-    expect(renewals()).toBe(1);
-    expect(received).toEqual(sent);
-  },
-);
+  expect(renewals()).toBe(1);
+  expect(received).toEqual(sent);
+});
 
-scenario.each(cases)("loses nothing more once a dead stream is replaced (%s, %s)", async (sim, generation, type) => {
-  const { renewals, loseConnection, sent, received, publishFor, publishWhile } = await start(sim, generation, type);
+scenario.each(cases)("loses nothing more once a dead stream is replaced (%s)", async (sim, type) => {
+  const { renewals, loseConnection, sent, received, publishFor, publishWhile } = await start(sim, type);
   await loseConnection();
   await publishWhile(() => renewals() === 0);
   const first = sent.length;
@@ -71,8 +62,8 @@ scenario.each(cases)("loses nothing more once a dead stream is replaced (%s, %s)
   expect(received.filter((number) => number >= first)).toEqual(sent.slice(first));
 });
 
-scenario.slow.each(cases)("resubscribes if the new stream fails to open (%s, %s)", async (sim, generation, type) => {
-  const { cluster, loseConnection, sent, received, publishFor } = await start(sim, generation, type);
+scenario.slow.each(cases)("resubscribes if the new stream fails to open (%s)", async (sim, type) => {
+  const { cluster, loseConnection, sent, received, publishFor } = await start(sim, type);
   cluster.fault({ rpc: "ReceiveMessages", code: 14 });
   await loseConnection();
   await publishFor(15_000);
@@ -82,11 +73,7 @@ scenario.slow.each(cases)("resubscribes if the new stream fails to open (%s, %s)
 });
 
 scenario("close() during the renewal leaves the messages to others", async (sim) => {
-  const { cluster, renewals, loseConnection, subscription, publishFor, publishWhile } = await start(
-    sim,
-    "0.23",
-    "shared",
-  );
+  const { cluster, renewals, loseConnection, subscription, publishFor, publishWhile } = await start(sim, "shared");
   await loseConnection();
   await publishWhile(() => renewals() === 0);
   await sim.sleep(200);
@@ -101,8 +88,8 @@ scenario("close() during the renewal leaves the messages to others", async (sim)
   expect(count).toBe(cluster.calls("SendMessage") - before);
 });
 
-scenario.each(cases)("reopens a silent stream after canceling the old one (%s, %s)", async (sim, generation, type) => {
-  const { renewals, loseConnection, sent, received, publishFor } = await start(sim, generation, type);
+scenario.each(cases)("reopens a silent stream after canceling the old one (%s)", async (sim, type) => {
+  const { renewals, loseConnection, sent, received, publishFor } = await start(sim, type);
   await sim.sleep(100);
   await loseConnection();
   await sim.sleep(5_000);

@@ -6,9 +6,9 @@ const topic = "/default/prices";
 const ticker = { topic, subscription: "ticker", type: "exclusive" } as const;
 
 scenario.slow.each([0, 2_000, 15_000])(
-  "replicas that start %i ms apart lose no message of a non-reliable topic on 0.15, and the newest one wins",
+  "replicas that start %i ms apart lose no message of a non-reliable topic, and the newest one wins",
   async (sim, gapMs) => {
-    const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+    const { cluster, danube } = await setUp(sim);
     await cluster.createTopic(topic, { dispatch: "non-reliable" });
     const { send } = await danube.createProducer({ topic });
     const receivers: number[] = [];

@@ -7,28 +7,21 @@ import { scenario } from "../harness/scenario.ts";
 
 const subscription = "s";
 
-scenario.each([
-  ["0.23", "attached"],
-  ["0.15", "standby"],
-] as const)(
-  "reattaches after another client subscribes without opening a stream (Danube %s)",
-  async (sim, generation, state) => {
-    const cluster = await sim.startCluster({ generation });
-    const topicName = "/default/followed-up";
-    await cluster.createTopic(topicName);
-    const danube = sim.spawn().connect();
-    const orders = await danube.subscribe({ topic: topicName, subscription, name: "n", type: "exclusive" });
-    const other = connectGrpc(sim, cluster.urls[0]);
-    await other.consumers.subscribe({ topicName, subscription, consumerName: "n" });
-    other.cut();
-    await sim.eventually(() => expect(orders.status().partitions[0]?.state).toBe(state), shortWaitMs);
-    await cluster.publish(topicName, "here");
-    for await (const message of orders.messages({ limit: 1, forMs: 25_000 })) {
-      expect(message.text()).toBe("here");
-    }
-    await sim.eventually(() => expect(orders.status()).toMatchObject({ ready: true, handled: 1 }), shortWaitMs);
-  },
-);
+scenario("reattaches after another client subscribes without opening a stream", async (sim) => {
+  const cluster = await sim.startCluster();
+  const topicName = "/default/followed-up";
+  await cluster.createTopic(topicName);
+  const danube = sim.spawn().connect();
+  const orders = await danube.subscribe({ topic: topicName, subscription, name: "n", type: "exclusive" });
+  const other = connectGrpc(sim, cluster.urls[0]);
+  await other.consumers.subscribe({ topicName, subscription, consumerName: "n" });
+  other.cut();
+  await cluster.publish(topicName, "here");
+  for await (const message of orders.messages({ limit: 1, forMs: 25_000 })) {
+    expect(message.text()).toBe("here");
+  }
+  await sim.eventually(() => expect(orders.status()).toMatchObject({ ready: true, handled: 1 }), shortWaitMs);
+});
 
 scenario.slow("a standby consumer does not take messages from the active one", async (sim) => {
   const cluster = await sim.startCluster();

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import type { Danube, Subscription } from "../../../src/entries/main.ts";
-import type { BrokerGeneration, BrokerOptions } from "../../../src/entries/testing.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { ownerOf, shortWaitMs } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -18,8 +18,8 @@ interface Replica {
   aborted: number;
 }
 
-async function start(sim: Simulation, generation: BrokerGeneration, durationMs: number, options: BrokerOptions = {}) {
-  const cluster = await sim.startCluster({ generation, ...options });
+async function start(sim: Simulation, generation: durationMs: number, options: BrokerOptions = {}) {
+  const cluster = await sim.startCluster({ ...options });
   await cluster.createTopic(topic);
   const replicas: Replica[] = [];
   // The index of the active replica after each change.
@@ -53,12 +53,11 @@ async function start(sim: Simulation, generation: BrokerGeneration, durationMs: 
   };
 }
 
-const generations = ["0.15", "0.17"] as const;
 
-scenario.slow.each(generations)(
-  "standby replicas do not interrupt a long-running handler on the active replica (Danube %s)",
-  async (sim, generation) => {
-    const { cluster, replicas, owners, add } = await start(sim, generation, 12_000);
+scenario.slow(
+  "standby replicas do not interrupt a long-running handler on the active replica",
+  async (sim) => {
+    const { cluster, replicas, owners, add } = await start(sim, 12_000);
     for (let i = 0; i < 3; i++) {
       await add();
       await sim.sleep(200);
@@ -76,10 +75,10 @@ scenario.slow.each(generations)(
   },
 );
 
-scenario.each(generations)(
-  "a standby replica takes over when the active replica disconnects (Danube %s)",
-  async (sim, generation) => {
-    const { cluster, add } = await start(sim, generation, 10);
+scenario(
+  "a standby replica takes over when the active replica disconnects",
+  async (sim) => {
+    const { cluster, add } = await start(sim, 10);
     const before = await add();
     const last = await add();
     await sim.eventually(
@@ -94,10 +93,10 @@ scenario.each(generations)(
   },
 );
 
-scenario.each(generations)(
-  "the active replica stays active when the topic moves to another broker (Danube %s)",
-  async (sim, generation) => {
-    const { cluster, replicas, add } = await start(sim, generation, 15_000, { brokers: 2 });
+scenario(
+  "the active replica stays active when the topic moves to another broker",
+  async (sim) => {
+    const { cluster, replicas, add } = await start(sim, 15_000, { brokers: 2 });
     await add();
     const last = await add();
     await sim.eventually(

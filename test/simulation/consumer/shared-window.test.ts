@@ -83,16 +83,3 @@ scenario.each([2, 16])("a lease extension is repeated after status %d", async (s
   await running;
   expect(other.status().received).toBe(0);
 });
-
-scenario("a burst of 256 messages after a restart is not taken for a lost backlog", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
-  await cluster.createTopic(topic);
-  const previous = await danube.subscribe(billing);
-  await cluster.publish(topic, "order");
-  await previous.run(() => {}, { limit: 1 }).then(() => previous.close());
-  const { run } = await danube.subscribe(billing);
-  await sim.sleep(2_000);
-  await Promise.all(Array.from({ length: 256 }, () => cluster.publish(topic, "order")));
-  expect(await run(() => {}, { forMs: 5_000 })).toMatchObject({ handled: 256 });
-  expect(app.warnings()).toEqual([]);
-});

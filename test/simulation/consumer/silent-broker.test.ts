@@ -63,27 +63,24 @@ describe("a hung broker", () => {
     expect(orders.status().partitions.filter(({ url }) => !url || url === cluster.urls[0])).toEqual([]);
   });
 
-  scenario.slow.each(["0.15", "0.23"])(
-    "does not keep a standby from taking over (Danube %s)",
-    async (sim, generation) => {
-      const cluster = await sim.startCluster({ generation, brokers: 3, failoverMs: 30_000 });
-      await cluster.createTopic(topic);
-      const [first, second] = [sim.spawn(), sim.spawn()];
-      const danube = first.connect();
-      const standby = await danube.subscribe({ ...billing, name: "worker" });
-      await sim.sleep(15_000);
-      await second.connect().subscribe({ ...billing, name: "worker" });
-      await sim.eventually(() => expect(standby.status().partitions).toMatchObject([{ state: "standby" }]), 15_000);
-      cluster.suspend(ownerOf(cluster, topic));
-      second.kill();
-      await sim.sleep(25_000);
-      expect(danube.status().stalls).toMatchObject([{ code: "RECEIVE_STALLED" }]);
-      await sim.sleep(20_000);
-      expect(standby.status().partitions).toMatchObject([
-        { state: "attached", url: cluster.urls[ownerOf(cluster, topic)] },
-      ]);
-    },
-  );
+  scenario.slow("does not keep a standby from taking over", async (sim) => {
+    const cluster = await sim.startCluster({ brokers: 3, failoverMs: 30_000 });
+    await cluster.createTopic(topic);
+    const [first, second] = [sim.spawn(), sim.spawn()];
+    const danube = first.connect();
+    const standby = await danube.subscribe({ ...billing, name: "worker" });
+    await sim.sleep(15_000);
+    await second.connect().subscribe({ ...billing, name: "worker" });
+    await sim.eventually(() => expect(standby.status().partitions).toMatchObject([{ state: "standby" }]), 15_000);
+    cluster.suspend(ownerOf(cluster, topic));
+    second.kill();
+    await sim.sleep(25_000);
+    expect(danube.status().stalls).toMatchObject([{ code: "RECEIVE_STALLED" }]);
+    await sim.sleep(20_000);
+    expect(standby.status().partitions).toMatchObject([
+      { state: "attached", url: cluster.urls[ownerOf(cluster, topic)] },
+    ]);
+  });
 });
 
 describe("a working broker keeps its consumer, without a warning,", () => {
@@ -177,7 +174,7 @@ scenario.slow.each(["kill", "suspend"] as const)("a requester blames its reply b
 });
 
 scenario.slow("a request whose reply subscription was replaced blames the failover", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.15", brokers: 3, failoverMs: 5_000 });
+  const cluster = await sim.startCluster({ brokers: 3, failoverMs: 5_000, faults: "0.23" });
   for (const [owner, name] of [topic, "/default/_replies"].entries()) {
     await cluster.createTopic(name);
     await cluster.moveTopic(name, owner);
@@ -185,30 +182,8 @@ scenario.slow("a request whose reply subscription was replaced blames the failov
   const service = await sim.spawn().connect().subscribe(billing);
   void service.run((message) => (message.text() === "order" ? message.reply("ok") : undefined)).catch(() => {});
   const { request } = await sim.spawn().connect().createRequester({ topic });
-  // Brokers store a cursor only after 10 s.
-  await sim.sleep(10_000);
   await request("order");
   await cluster.kill(1);
   await expect(request("ignored")).rejects.toThrow("lost in a failover of the reply topic /default/_replies");
   await expect(request("ignored")).rejects.toThrow("check that a consumer is running");
-});
-
-scenario("a key-shared consumer whose renewal hangs is ready for as long as its broker responds", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.17", failoverMs: 600_000 });
-  const app = sim.spawn();
-  const danube = app.connect();
-  await cluster.createTopic(topic);
-  const orders = await danube.subscribe({ ...billing, type: "key-shared" });
-  const handled: string[] = [];
-  void orders.run(({ text }) => void handled.push(text()));
-  cluster.fault({ rpc: "Subscribe", delayMs: 600_000, times: 1_000 });
-  await sim.sleep(60_000);
-  await cluster.publish(topic, "order");
-  await sim.until(() => handled.length > 0, 1_000);
-  expect([danube.health().ready, codesOf(app)]).toEqual([true, []]);
-
-  await cluster.suspend(0);
-  await sim.sleep(30_000);
-  expect(danube.health().ready).toBe(false);
-  expect(codesOf(app)).toContain("RECEIVE_STALLED");
 });

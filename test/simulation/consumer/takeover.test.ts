@@ -1,5 +1,4 @@
 import { describe, expect } from "vitest";
-import type { BrokerGeneration } from "../../../src/entries/testing.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { denied } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -26,8 +25,8 @@ async function startReplica(sim: Simulation, handlerMs: number) {
 }
 
 /** Starts a standby and an active replica. */
-async function start(sim: Simulation, generation: BrokerGeneration, hasPermission: boolean, handlerMs = 10) {
-  const cluster = await sim.startCluster({ generation });
+async function start(sim: Simulation, generation: hasPermission: boolean, handlerMs = 10) {
+  const cluster = await sim.startCluster();
   await cluster.createTopic(topic);
   if (!hasPermission) {
     cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
@@ -47,11 +46,11 @@ async function start(sim: Simulation, generation: BrokerGeneration, hasPermissio
   return { cluster, standby, active, takeoverMs };
 }
 
-describe.each(["0.17", "0.23"] as const)("Danube %s", (generation) => {
+describe("with the ManageTopic permission", () => {
   scenario.each([0, 1_250, 60_000])(
     "a standby that has waited for %i ms takes over 3 to 6 s after the active consumer dies",
     async (sim, waitedMs) => {
-      const { takeoverMs } = await start(sim, generation, true);
+      const { takeoverMs } = await start(sim, true);
       await sim.sleep(waitedMs);
       const ms = await takeoverMs();
       expect(ms).toBeGreaterThanOrEqual(3_000);
@@ -60,7 +59,7 @@ describe.each(["0.17", "0.23"] as const)("Danube %s", (generation) => {
   );
 
   scenario("a newly started process takes over immediately", async (sim) => {
-    const { cluster, active } = await start(sim, generation, true);
+    const { cluster, active } = await start(sim, true);
     const startedAt = sim.now();
     const newest = await startReplica(sim, 10);
     await cluster.publish(topic, "after");
@@ -74,7 +73,7 @@ describe("without the ManageTopic permission", () => {
   scenario.each([0, 20_000, 100_000, 330_000])(
     "a standby that has waited for %i ms takes over within 90 s",
     async (sim, waitedMs) => {
-      const { takeoverMs } = await start(sim, "0.23", false);
+      const { takeoverMs } = await start(sim, false);
       await sim.sleep(waitedMs);
       expect(await takeoverMs()).toBeLessThanOrEqual(90_000);
     },
@@ -83,7 +82,7 @@ describe("without the ManageTopic permission", () => {
   scenario.slow.each([20_000, 100_000, 300_000])(
     "a standby takes over within six minutes from a handler that has run for %i ms",
     async (sim, handlerMs) => {
-      const { cluster, active, takeoverMs } = await start(sim, "0.23", false, 3_600_000);
+      const { cluster, active, takeoverMs } = await start(sim, false, 3_600_000);
       await cluster.publish(topic, "slow");
       await sim.sleep(handlerMs);
       expect(active.started).toHaveLength(1);
@@ -92,11 +91,11 @@ describe("without the ManageTopic permission", () => {
   );
 });
 
-describe.each(["0.15", "0.17", "0.23"] as const)("a rolling update on Danube %s", (generation) => {
+describe("a rolling update", () => {
   scenario.slow.each([0, 5_000])(
     "both processes handle at most 10 messages per partition if they overlap for %i ms",
     async (sim, overlapMs) => {
-      const cluster = await sim.startCluster({ generation, brokers: 3 });
+      const cluster = await sim.startCluster({ brokers: 3 });
       await cluster.createTopic(topic, { partitions: 3 });
       const old = await startReplica(sim, 1_000);
       const texts = numberedTexts(300);
@@ -118,44 +117,9 @@ describe.each(["0.15", "0.17", "0.23"] as const)("a rolling update on Danube %s"
   );
 });
 
-describe.each(["0.15", "0.17", "0.23"] as const)("with the bugs of Danube %s", (generation) => {
-  scenario("a replica that yields leaves the newest message unacknowledged, like the older ones", async (sim) => {
-    const cluster = await sim.startCluster({ generation, faults: ["redelivery-waits-for-publish"] });
-    await cluster.createTopic(topic);
-    const finished: string[] = [];
-    async function startWorker(): Promise<() => Promise<void>> {
-      const app = sim.spawn({ rttMs: 2 });
-      const danube = app.connect();
-      const orders = await danube.subscribe({ topic, subscription: "billing", type: "exclusive" });
-      const handle = async ({ text }: { text(): string }, { signal }: { signal: AbortSignal }) => {
-        await app.sleep(text() === "slow" ? 20_000 : 0, signal);
-        finished.push(text());
-      };
-      const running = orders.run(handle, { concurrency: 2, order: "none" });
-      return async () => {
-        orders.stop({ timeoutMs: 0 });
-        await running;
-        await danube.close();
-      };
-    }
-
-    const stopFirst = await startWorker();
-    await cluster.publish(topic, "slow");
-    await cluster.publish(topic, "newest");
-    await sim.until(() => finished.includes("newest"));
-    const stopSecond = await startWorker();
-    await sim.sleep(10_000);
-    await Promise.all([stopFirst(), stopSecond()]);
-    await startWorker();
-
-    await sim.until(() => finished.includes("slow"), 30_000);
-    expect(cluster.stalls()).toEqual([]);
-  });
-});
-
-describe.each(["0.15", "0.23"] as const)("a consumer that returns after an outage on Danube %s", (generation) => {
+describe("a consumer that returns after an outage", () => {
   scenario.slow("does not count the messages that a standby has handled as missed", async (sim) => {
-    const { cluster, standby, active } = await start(sim, generation, true);
+    const { cluster, standby, active } = await start(sim, true);
     const publish = async (count: number) => {
       for (const text of numberedTexts(count)) {
         await cluster.publish(topic, text);
@@ -173,10 +137,7 @@ describe.each(["0.15", "0.23"] as const)("a consumer that returns after an outag
     expect(standby.started.length).toBeGreaterThan(20);
     expect(active.started.length).toBeGreaterThan(40);
     expect(active.orders.status().missed).toBe(0);
-    const reports = active.app.warnings().filter(({ code }) => code === "MESSAGES_MISSED");
-    expect(reports.map(({ message }) => message.split(" took over")[0])).toEqual(
-      generation === "0.15" ? ["unless another replica"] : [],
-    );
+    expect(active.app.warnings("MESSAGES_MISSED")).toEqual([]);
   });
 });
 

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { allBugsOf, denied, setUp } from "../fixture.ts";
+import { denied, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
 const topic = "/default/events";
@@ -15,28 +15,18 @@ scenario.each(["reliable", "non-reliable"])("a healthy consumer of a %s topic ne
   stop();
   await sim.until(() => status().handled === 1);
   await close();
-  expect(cluster.calls("CreateProducer")).toBe(0);
+  expect(cluster.calls("Subscribe")).toBe(1);
 });
 
-scenario.each([
-  ["0.23", true, 1_000],
-  ["0.23", false, 26_000],
-  ["0.15", true, 1_000],
-  ["0.15", false, 26_000],
-])(
-  "stop() releases the first reliable message on %s (Produce: %s) within %i ms",
-  async (sim, generation, mayProduce, ms) => {
-    const { cluster, danube } = await setUp(sim, { generation });
-    await cluster.createTopic(topic, { dispatch: "reliable" });
-    if (!mayProduce) {
-      cluster.fault({ rpc: "CreateProducer", ...denied });
-    }
-    (await danube.subscribe(options)).stop();
-    await cluster.publish(topic, "first");
-    const other = await sim.spawn().connect().subscribe(options);
-    expect(await sim.until(() => other.status().received === 1)).toBeLessThan(ms);
-  },
-);
+scenario("stop() releases the first reliable message, and its query leaves nothing behind", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim);
+  await cluster.createTopic(topic, { dispatch: "reliable" });
+  (await danube.subscribe(options)).stop();
+  await cluster.publish(topic, "first");
+  const other = await sim.spawn().connect().subscribe(options);
+  await sim.until(() => other.status().received === 1, 1_000);
+  expect([cluster.calls("CreateProducer"), await admin.subscriptions.list(topic)]).toEqual([0, ["worker"]]);
+});
 
 scenario.each([
   ["non-reliable", "finished"],
@@ -60,15 +50,11 @@ scenario.each([
   expect(steps).toEqual(["saved", expected]);
 });
 
-scenario.slow("two messages of one partition, minutes apart, protect all keys in an outage", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", faults: allBugsOf("0.15") });
+scenario.slow("a key-shared consumer of a non-reliable topic keeps all keys in an outage", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim, { faults: "0.23" });
   await cluster.createTopic(topic, { dispatch: "non-reliable", partitions: 3 });
   const { run, status } = await danube.subscribe({ ...options, type: "key-shared" });
   void run(() => {});
-  for (const payload of ["first", "second"]) {
-    await cluster.publish(topic, payload, { key: "same" });
-    await sim.sleep(120_000);
-  }
   app.link.reset();
   await sim.sleep(5_000).then(app.link.hang());
   await sim.sleep(5_000);
@@ -77,5 +63,5 @@ scenario.slow("two messages of one partition, minutes apart, protect all keys in
     await cluster.publish(topic, "later", { key: `key-${i}` });
     await sim.sleep(5);
   }
-  expect(status().handled).toBe(62);
+  expect(status().handled).toBe(60);
 });

@@ -2,8 +2,7 @@ import type { Interceptor } from "@connectrpc/connect";
 import { expect } from "vitest";
 import { scenario } from "../harness/scenario.ts";
 
-// The broker accepts ReceiveMessages, but its response is lost. When the same consumer opens another stream, the broker
-// redelivers the messages of the lost stream only after the 30 s ack timeout, so later messages could overtake them.
+// The broker accepts ReceiveMessages, but its response is lost.
 scenario("redelivers the messages of a lost stream before newer messages", async (sim) => {
   const cluster = await sim.startCluster();
   const app = sim.spawn();
@@ -12,7 +11,6 @@ scenario("redelivers the messages of a lost stream before newer messages", async
   let streams = 0;
   const loseResponse: Interceptor = (next) => async (request) => {
     const response = await next(request);
-    // The permission check comes first, but it fails and is not counted.
     if (request.method.name === "ReceiveMessages" && ++streams === 1) {
       app.link.drop();
       await cluster.publish(topic, "0");

@@ -74,31 +74,15 @@ const producers: Program[] = [
     run: publish({ order: "none", dispatch: "reliable" }, { killsOwner: true }),
   },
   { name: "a slow token provider", slowToken: true, run: publish() },
-  {
-    name: "an API key exchanged for a token",
-    cluster: { generation: "0.7", apiKeys: ["key"] },
-    client: { apiKey: "key" },
-    run: publish(),
-  },
   { name: "three partitions", run: publish({ partitions: 3 }) },
   { name: "transports that ignore aborts", ignoresAborts: true, run: publish({ partitions: 2 }) },
   { name: "transports that ignore aborts, with a slow token", ignoresAborts: true, slowToken: true, run: publish() },
 ];
 
-const registry = { existingTopic, cluster: { generation: "0.23" }, run: useRegistry } as const;
+const registry = { existingTopic, run: useRegistry } as const;
 const others: Program[] = [
   { ...registry, name: "the default options" },
   { ...registry, name: "a slow token provider", slowToken: true },
-  {
-    name: "Danube 0.4",
-    existingTopic,
-    cluster: { generation: "0.4" },
-    client: { protocol: "0.4" },
-    async run({ danube, topic, track }) {
-      await track("ready", danube.ready());
-      await track("ofTopic", danube.schemas.ofTopic(topic));
-    },
-  },
   // Each of the two seeds may take one second longer than its timeout.
   { ...registry, name: "transports that ignore aborts", ignoresAborts: true, slackMs: 2_000 },
 ];

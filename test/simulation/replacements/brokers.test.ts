@@ -5,17 +5,14 @@ import { scenario } from "../harness/scenario.ts";
 const topic = "/default/orders";
 const worker = { topic, subscription: "worker", type: "exclusive", create: { dispatch: "reliable" } } as const;
 
-scenario.slow.each([
-  ["0.15", "0.23"],
-  ["0.23", "0.15"],
-] as const)("long jobs keep their leases after a change from %s to %s", async (sim, before, after) => {
-  const { app, cluster, danube } = await setUp(sim, { generation: before });
+scenario.slow("long jobs keep their leases after their broker was replaced", async (sim) => {
+  const { app, cluster, danube } = await setUp(sim);
   const { run, status } = await danube.subscribe(worker);
   void run((_, { signal }) => app.sleep(400_000, signal), { concurrency: 2, order: "none" });
   const { send } = await danube.createProducer({ topic });
   const runJobs = () => Promise.all([send("a"), send("b"), sim.sleep(410_000)]);
   await runJobs();
-  const next = await replaceWithEmpty(sim, cluster, { generation: after });
+  const next = await replaceWithEmpty(sim, cluster);
   await sim.sleep(15_000);
   await runJobs();
   await runJobs();

@@ -44,10 +44,10 @@ scenario.each([
   { value: 900, expected: 900, admin: true },
   { value: "nine", expected: "SCHEMA_REJECTED", admin: false },
 ])("a consumer decodes each message with the registry of its time: %j", async (sim, { value, expected, admin }) => {
-  const { app, cluster } = await setUp(sim, { generation: "0.15" });
+  const { app, cluster } = await setUp(sim);
   const read = await subscribe(app, admin);
   await publish(sim, "euros", 5);
-  await replaceWithEmpty(sim, cluster, { generation: "0.15" });
+  await replaceWithEmpty(sim, cluster);
   await sim.sleep(15_000);
   await publish(sim, "cents", value);
   expect(await read()).toEqual([0, expected]);

@@ -10,7 +10,7 @@ scenario.each([
   ["continues its predecessor's subscription", false, 1],
   ["gets a new subscription after a failover", true, 2],
 ])("a client's next requester %s", async (sim, _, failsOver, subscriptions) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3, faults: "0.15.1" });
+  const { cluster, app, danube } = await setUp(sim, { brokers: 3, faults: "0.23" });
   void (await sim.spawn().connect().subscribe(worker)).run(({ reply }) => reply("pong"));
   const first = await danube.createRequester({ topic });
   // Long enough for the broker to store the cursor.

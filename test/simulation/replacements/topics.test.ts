@@ -9,16 +9,11 @@ const other = "/default/results";
 const create = { dispatch: "reliable" } as const;
 const worker = { topic, subscription: "worker", create };
 
-describe.each([
-  ["0.15", "broker"],
-  ["0.23", "broker"],
-  ["0.15", "topic"],
-  ["0.23", "topic"],
-] as const)("on %s, after the %s was replaced", (generation, replaced) => {
+describe.each(["broker", "topic"])("after the %s was replaced", (replaced) => {
   /** An operator's process does this, so that the application learns of it only from the broker. */
   async function replace(sim: Simulation, fixture: Fixture, name = topic, settings: object = create) {
     if (replaced === "broker") {
-      fixture.cluster = await replaceWithEmpty(sim, fixture.cluster, { generation });
+      fixture.cluster = await replaceWithEmpty(sim, fixture.cluster);
     } else {
       await sim.spawn().connectAdmin().topics.delete(name);
     }
@@ -32,7 +27,7 @@ describe.each([
     ["non-reliable", "reliable"],
     ["non-reliable", "non-reliable"],
   ])("a producer and a consumer continue from %s to %s", async (sim, before, after) => {
-    const fixture = await setUp(sim, { generation });
+    const fixture = await setUp(sim);
     await fixture.cluster.createTopic(topic, { dispatch: before });
     const { send } = await fixture.danube.createProducer({ topic, deduplicate: true });
     const { run, status } = await fixture.danube.subscribe({ topic, subscription: "worker", type: "exclusive" });
@@ -48,7 +43,7 @@ describe.each([
   });
 
   scenario("an old job's checkpoint and acknowledgement do not apply to a new job at its offset", async (sim) => {
-    const fixture = await setUp(sim, { generation });
+    const fixture = await setUp(sim);
     const { app, danube } = fixture;
     const first = await danube.subscribe(worker);
     await fixture.cluster.publish(topic, "old");
@@ -66,7 +61,7 @@ describe.each([
   });
 
   scenario("a deduplicationId still counts as handled", async (sim) => {
-    const fixture = await setUp(sim, { generation });
+    const fixture = await setUp(sim);
     const { run, status } = await fixture.danube.subscribe(worker);
     void run(() => {});
     const { send } = await fixture.danube.createProducer({ topic });
@@ -79,7 +74,7 @@ describe.each([
   });
 
   scenario.each(["a Worker", "cacheIn"])("a producer that %s has cached publishes", async (sim, kind) => {
-    const fixture = await setUp(sim, { generation });
+    const fixture = await setUp(sim);
     const host = sim.startWorker();
     const brokers = fixture.cluster.urls;
     const shared = host.connect({ brokers });
@@ -97,7 +92,7 @@ describe.each([
   });
 
   scenario("an open requester gets replies", async (sim) => {
-    const fixture = await setUp(sim, { generation });
+    const fixture = await setUp(sim);
     void (await fixture.danube.subscribe(worker)).run(({ reply }) => reply("pong"));
     const { request } = await sim.spawn().connect().createRequester({ topic, replyTopic: other });
     await request("ping");
@@ -112,7 +107,7 @@ describe.each([
     [2, undefined],
   ])("with %s and then %s partitions", (before, after) => {
     scenario.slow("a service replies to the next requester", async (sim) => {
-      const fixture = await setUp(sim, { generation });
+      const fixture = await setUp(sim);
       await fixture.cluster.createTopic(other, { ...create, partitions: before });
       void (await fixture.danube.subscribe(worker)).run(({ reply }) => reply("pong"));
       const caller = sim.spawn().connect();
@@ -127,7 +122,7 @@ describe.each([
     });
 
     scenario("dead letters are published", async (sim) => {
-      const fixture = await setUp(sim, { generation });
+      const fixture = await setUp(sim);
       await fixture.cluster.createTopic(other, { ...create, partitions: before });
       const { run } = await fixture.danube.subscribe({ ...worker, deadLetter: other });
       void run(() => Promise.reject(new Error("failed")), { retries: 0 });

@@ -23,7 +23,6 @@ function setUp({
   const extensions: { offset: number; at: number; ms: number }[] = [];
   const lost: Delivery[] = [];
   const open = new Set<Delivery>();
-  let lossCount = 0;
   const leases = createLeases({
     ackTimeoutMs,
     onGone: (delivery) => lost.push(delivery),
@@ -38,7 +37,6 @@ function setUp({
     extensions,
     lost,
     open,
-    losing: () => lossCount,
     deliver(offset: number) {
       const delivery = { ...deliver(offset), deliveredAt: performance.now() };
       open.add(delivery);
@@ -48,7 +46,7 @@ function setUp({
     async pass(ms: number) {
       for (let passed = 0; passed < ms; passed += 250) {
         await time.advance(250);
-        lossCount += leases.tick([...open]) ? 1 : 0;
+        leases.tick([...open]);
         await time.settle();
       }
     },
@@ -57,7 +55,7 @@ function setUp({
 
 describe("the lease of a long-running message", () => {
   test("extends a lease at intervals that grow from 20 s to 120 s", async () => {
-    const { deliver, pass, extensions, losing } = setUp();
+    const { deliver, pass, extensions } = setUp();
     deliver(0);
     await pass(600_000);
     expect(extensions.map(({ at, ms }) => [Math.round(at / 1_000), ms])).toEqual([
@@ -68,7 +66,6 @@ describe("the lease of a long-running message", () => {
       [380, 130_000],
       [500, 130_000],
     ]);
-    expect(losing()).toBe(0);
   });
 
   test("keeps a lease valid regardless of how the broker calculates the new deadline", { tags: "slow" }, async () => {
@@ -126,7 +123,7 @@ describe("the lease of a long-running message", () => {
 describe("an extension request without a response", () => {
   test("retries a failed lease extension before the lease expires", async () => {
     let fails = 0;
-    const { deliver, pass, leases, losing } = setUp({
+    const { deliver, pass, leases } = setUp({
       async extend() {
         if (++fails % 4 !== 0) {
           throw new Error("no answer");
@@ -138,68 +135,41 @@ describe("an extension request without a response", () => {
     await pass(300_000);
     expect(fails).toBe(4 * 4);
     expect(leases.isExpired(delivery)).toBe(false);
-    expect(losing()).toBe(0);
   });
 
-  test("keeps the stream, and treats the lease as expired, if a lease extension hangs", async () => {
-    const { deliver, pass, leases, losing } = setUp({ extend: () => new Promise(() => {}) });
+  test("treats the lease as expired if a lease extension hangs", async () => {
+    const { deliver, pass, leases } = setUp({ extend: () => new Promise(() => {}) });
     const delivery = deliver(0);
     await pass(60_000);
-    expect(losing()).toBe(0);
     expect(leases.isExpired(delivery)).toBe(true);
   });
 });
 
-describe("without broker support for lease extension", () => {
-  const extend = async () => "unsupported" as const;
-
-  test("attempts only one lease extension per stream", async () => {
-    const { deliver, pass, leases, extensions, losing, open } = setUp({ extend });
-    for (let stream = 0; stream < 3; stream++) {
-      open.clear();
-      for (let offset = 0; offset < 10; offset++) {
-        deliver(offset);
-      }
-      await pass(24_750);
-      expect(losing()).toBe(stream);
-      await pass(250);
-      expect(losing()).toBe(stream + 1);
-      leases.onNewStream();
-    }
-    expect(extensions.map(({ at }) => at)).toEqual([20_000, 45_000, 70_000]);
-  });
-
-  test("reopens the stream if a lease extension is rejected after a process pause", async () => {
-    const { deliver, pass, losing } = setUp({ extend });
-    deliver(0);
-    await time.advance(100_000);
-    await pass(250);
-    expect(losing()).toBe(0);
-    await pass(250);
-    expect(losing()).toBe(1);
-  });
+test("does not repeat an extension that has been refused", async () => {
+  const { deliver, pass, leases, extensions } = setUp({ extend: async () => "unsupported" });
+  const delivery = deliver(0);
+  await pass(60_000);
+  expect([extensions.length, leases.isExpired(delivery)]).toEqual([1, true]);
 });
 
 test("treats a lease as expired after a long process pause", async () => {
-  const { deliver, pass, leases, losing } = setUp();
+  const { deliver, pass, leases } = setUp();
   const delivery = deliver(0);
   await pass(21_000);
   await time.advance(100_000);
   await pass(5_000);
   expect(leases.isExpired(delivery)).toBe(true);
-  expect(losing()).toBe(0);
   delivery.deliveredAt = performance.now();
   expect(leases.isExpired(delivery)).toBe(false);
 });
 
 test("reports a revoked lease once and stops extending it", async () => {
-  const { deliver, pass, leases, extensions, lost, losing } = setUp({ extend: async () => "gone" });
+  const { deliver, pass, leases, extensions, lost } = setUp({ extend: async () => "gone" });
   const delivery = deliver(0);
   await pass(100_000);
   expect(extensions).toHaveLength(1);
   expect(lost).toEqual([delivery]);
   expect(leases.isExpired(delivery)).toBe(true);
-  expect(losing()).toBe(0);
 });
 
 test("limits concurrent requests when extending 10,000 leases", { tags: "slow" }, async () => {

@@ -7,33 +7,14 @@ import { openSession } from "./sessions.ts";
 
 afterEach(() => void vi.useRealTimers());
 
-describe("redelivery-waits-for-publish: acknowledgements", () => {
-  test("defers the ack of the newest message until all older messages are acknowledged", async () => {
-    const { acknowledged, receive, handle } = await openSession();
+const redelivery = { deliveryCount: 2 };
+
+describe("acknowledgements", () => {
+  test.each(["exclusive", "key-shared"] as const)("acknowledges each message when it is handled (%s)", async (type) => {
+    const { acknowledged, receive, handle } = await openSession(type);
     const [first, second, third] = [receive(0), receive(1), receive(2)];
-    handle(second);
-    expect(acknowledged).toEqual([1]);
-    handle(third);
-    expect(acknowledged).toEqual([1]);
-    handle(first);
-    expect(acknowledged).toEqual([1, 0, 2]);
-  });
-
-  test("sends a deferred ack when a newer message arrives", async () => {
-    const { acknowledged, receive, handle } = await openSession();
-    receive(0);
-    handle(receive(1));
-    expect(acknowledged).toEqual([]);
-    receive(2);
-    expect(acknowledged).toEqual([1]);
-  });
-
-  test("sends a deferred ack when another consumer takes over the older message", async () => {
-    const { acknowledged, receive, handle } = await openSession();
-    const first = receive(0) as Delivery;
-    handle(receive(1));
-    first.source.discard(first);
-    expect(acknowledged).toEqual([1]);
+    [third, first, second].forEach(handle);
+    expect(acknowledged).toEqual([2, 0, 1]);
   });
 
   test("sends one ack even if a message is marked as handled twice", async () => {
@@ -49,14 +30,14 @@ describe("redeliveries", () => {
   test("discards the redelivery of an unacknowledged message", async () => {
     const { session, receive } = await openSession();
     expect(receive(0)).toBeDefined();
-    expect(receive(0)).toBeUndefined();
+    expect(receive(0, redelivery)).toBeUndefined();
     expect(session.status().unacknowledged).toBe(1);
   });
 
   test("acknowledges and discards the redelivery of an acknowledged message", async () => {
     const { acknowledged, receive, handle } = await openSession();
     handle(receive(0));
-    expect(receive(0)).toBeUndefined();
+    expect(receive(0, redelivery)).toBeUndefined();
     expect(acknowledged).toEqual([0, 0]);
   });
 
@@ -66,7 +47,7 @@ describe("redeliveries", () => {
     nextStream(false);
     handle(first);
     expect(acknowledged).toEqual([]);
-    expect(receive(0)).toBeUndefined();
+    expect(receive(0, redelivery)).toBeUndefined();
     expect(acknowledged).toEqual([0]);
   });
 });
@@ -81,18 +62,11 @@ test("resends a late ack when the message is redelivered much later", async () =
     handle(receive(offset));
   }
   acknowledged.length = 0;
-  expect(receive(0)).toBeUndefined();
+  expect(receive(0, redelivery)).toBeUndefined();
   expect(acknowledged).toEqual([0]);
 });
 
 describe("key-shared", () => {
-  test("acknowledges the newest message immediately to unblock its key", async () => {
-    const { acknowledged, receive, handle } = await openSession("key-shared");
-    receive(0);
-    handle(receive(1));
-    expect(acknowledged).toEqual([1]);
-  });
-
   test("acknowledges messages from an earlier stream only if the consumer ID is unchanged", async () => {
     const { nextStream, acknowledged, receive, handle } = await openSession("key-shared");
     const [first, second] = [receive(0), receive(1)];
@@ -120,6 +94,14 @@ test("treats a topic as non-reliable if two different messages have offset 0", a
   handle(receive(0, { requestId: 2n }));
   expect(session.dispatch).toBe("non-reliable");
   expect(acknowledged).toEqual([]);
+});
+
+test("treats a topic as reliable if it redelivers a message", async () => {
+  const { session, receive } = await openSession();
+  receive(0);
+  expect(session.dispatch).toBe("unknown");
+  receive(0, redelivery);
+  expect(session.dispatch).toBe("reliable");
 });
 
 test("withholds flow-control credit while unhandled messages exceed 64 MiB", async () => {
@@ -150,9 +132,6 @@ test("delivers and acknowledges every message, regardless of the handling order"
     const { session, nextStream, receive, handle } = await openSession("exclusive", {
       acknowledge(_, { msgId }) {
         const offset = Number(msgId?.topicOffset);
-        const older = [...out].some((candidate) => candidate < offset && !settled.has(candidate));
-        // On an idle topic, the broker would never redeliver the older message.
-        expect(offset === Math.max(...out) && older, `${offset} of ${[...out]}`).toBe(false);
         if (out.delete(offset)) {
           settled.add(offset);
         }

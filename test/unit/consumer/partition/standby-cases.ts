@@ -17,8 +17,8 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-/** What the broker reports: whether a stream is open, whether a client has subscribed or has a stream, or nothing. */
-type NotificationMode = "stream" | "client" | "nothing";
+/** What the broker reports: whether a stream is open, or nothing. */
+type NotificationMode = "stream" | "nothing";
 
 interface Stream {
   readonly replica: Replica;
@@ -29,7 +29,6 @@ interface Stream {
 class Consumer {
   readonly notification: NotificationMode;
   stream: Stream | undefined;
-  isActive = false;
   /** The long-running message that the active replica is handling. */
   message: DeliveredMessage | undefined;
   deliveries = 0;
@@ -41,20 +40,17 @@ class Consumer {
   subscribe(): void {
     this.stream?.end();
     this.stream = undefined;
-    this.isActive = true;
   }
 
   receive(stream: Stream): void {
     this.stream?.end();
     this.stream = stream;
-    this.isActive = true;
     this.deliveries++;
   }
 
   detach(stream: Stream): void {
     if (this.stream === stream) {
       this.stream = undefined;
-      this.isActive = false;
     }
   }
 }
@@ -75,8 +71,7 @@ class Replica {
     };
     this.#trial = newSession("exclusive", {
       isOwner: () => call(() => true),
-      supports: () => call(() => at.notification !== "client"),
-      isAlive: () => call(() => at.notification !== "client" || at.isActive),
+      isAlive: () => call(() => true),
       isConnected: () => call(() => (at.notification === "stream" ? at.stream !== undefined : undefined)),
       extend: async (_, message) => (message === at.message ? "extended" : "gone"),
       subscribe: (owner) => call(() => at.subscribe()).then(() => ({ owner, consumerId: 1n })),
@@ -97,7 +92,8 @@ class Replica {
         return opened;
       },
     });
-    void this.#trial.session.open(new AbortController().signal);
+    // Only a message makes the session report a takeover.
+    void this.#trial.session.open(new AbortController().signal).then(() => this.#trial.receive(1));
   }
 
   get state(): string {
@@ -106,7 +102,7 @@ class Replica {
 
   /** Number of times its handlers were aborted by a takeover. */
   get takeovers(): number {
-    return this.#trial.events.filter((type) => type === "standby").length;
+    return this.#trial.events.filter((type) => type === "lost").length;
   }
 
   die(): void {
@@ -151,9 +147,8 @@ async function until(condition: () => boolean): Promise<number> {
 /** Defines the tests. Each seed gives the replicas other start times and latencies. */
 export function testStandby(seeds: readonly number[]): void {
   describe.each<[string, NotificationMode]>([
-    ["subscribe-counts-as-connected", "client"],
-    ["Danube 0.17 or later", "stream"],
-    ["Danube 0.17 or later without permission to query consumers", "nothing"],
+    ["with permission to query consumers", "stream"],
+    ["without permission to query consumers", "nothing"],
   ])("%s", (_, notification) => {
     const isNeverNotified = notification === "nothing";
 
