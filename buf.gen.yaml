@@ -2,8 +2,6 @@ version: v2
 clean: true
 inputs:
   - directory: .
-  - directory: proto/0.4
-  - directory: proto/0.5
 plugins:
   - local: protoc-gen-es
     out: gen

@@ -1,10 +1,6 @@
 version: v2
 modules:
   - path: proto
-    excludes:
-      # Modules of their own: the same package and message names, in other generations.
-      - proto/0.4
-      - proto/0.5
 lint:
   use:
     - MINIMAL

@@ -85,14 +85,14 @@ export type HealthCheckResponse_ClientStatus = (typeof HealthCheckResponse_Clien
  */
 export interface SchemaReference {
   subject: string;
-  pinnedVersion?: number | undefined;
   useLatest?: boolean | undefined;
+  pinnedVersion?: number | undefined;
   minVersion?: number | undefined;
 }
 export const SchemaReference: wire.MessageType<SchemaReference> = /* @__PURE__ */ wire.messageType<SchemaReference>({
   subject: /* @__PURE__ */ wire.string(1),
-  pinnedVersion: /* @__PURE__ */ wire.optional(/* @__PURE__ */ wire.uint32(3)),
   useLatest: /* @__PURE__ */ wire.optional(/* @__PURE__ */ wire.bool(2)),
+  pinnedVersion: /* @__PURE__ */ wire.optional(/* @__PURE__ */ wire.uint32(3)),
   minVersion: /* @__PURE__ */ wire.optional(/* @__PURE__ */ wire.uint32(4)),
 });
 
@@ -105,7 +105,7 @@ export interface ProducerRequest {
   topicName: string;
   schemaRef?: SchemaReference | undefined;
   producerAccessMode: ProducerAccessMode;
-  dispatchStrategy?: DispatchStrategy | undefined;
+  dispatchStrategy: DispatchStrategy;
 }
 export const ProducerRequest: wire.MessageType<ProducerRequest> = /* @__PURE__ */ wire.messageType<ProducerRequest>({
   requestId: /* @__PURE__ */ wire.uint64(1),
@@ -113,7 +113,7 @@ export const ProducerRequest: wire.MessageType<ProducerRequest> = /* @__PURE__ *
   topicName: /* @__PURE__ */ wire.string(3),
   schemaRef: /* @__PURE__ */ wire.message(4, SchemaReference),
   producerAccessMode: /* @__PURE__ */ wire.enumeration<ProducerAccessMode>(5),
-  dispatchStrategy: /* @__PURE__ */ wire.optional(/* @__PURE__ */ wire.enumeration<DispatchStrategy>(6)),
+  dispatchStrategy: /* @__PURE__ */ wire.enumeration<DispatchStrategy>(6),
 });
 
 /**

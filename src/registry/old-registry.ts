@@ -5,6 +5,7 @@ import { type GetSchemaResponse, getLatestSchema, getSchema } from "../../gen/da
 import type { Cluster } from "../cluster/cluster.ts";
 import type { CallOptions } from "../cluster/connections/broker-client.ts";
 import { directTarget } from "../cluster/connections/connection-pool.ts";
+import { upgradeAdvice } from "../cluster/connections/old-brokers.ts";
 import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
 import { timeLimit } from "../lib/timeout.ts";
@@ -104,6 +105,6 @@ function hasStatus(reason: unknown, status: number): boolean {
 function oldRegistryError(): DanubeError {
   return new DanubeError(
     "UNSUPPORTED",
-    "the broker's schema registry is from before Danube 0.22, and has other formats; upgrade to Danube 0.23, and register the schemas again, because its registry does not read the old data",
+    `the broker's schema registry is from before Danube 0.22, and has other formats; ${upgradeAdvice}; after the upgrade, register the schemas again, because the new registry does not read the old data`,
   );
 }

@@ -8,7 +8,6 @@ import { keyCases } from "./keys.ts";
 import { lifecycleCases } from "./lifecycle.ts";
 import { nameCases } from "./names.ts";
 import { partitionCases } from "./partitions.ts";
-import { protocolCases } from "./protocol.ts";
 import { publishCases } from "./publish.ts";
 import { registryCallCases, registryCases } from "./registry.ts";
 import { schemaBasicCases } from "./schema-basics.ts";
@@ -27,7 +26,6 @@ export const cases: readonly Case[] = [
   ...dispatchCases,
   ...partitionCases,
   ...lifecycleCases,
-  ...protocolCases,
   ...schemaBasicCases,
   ...codecCases,
   ...avroCases,

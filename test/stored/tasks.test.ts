@@ -92,12 +92,11 @@ describe("stored task and deadline attributes", () => {
     expect(broker.messages(topic)[1]?.attributes).toMatchObject({ "x-danube-root-msg-id": "report" });
   });
 
-  // Danube 0.15 ignores deadlines, so only the client can skip the message.
   test.each([
     [59, "expiring", 0],
     [63, "next", 1],
   ])("%i s after a message with a time to live of 60 s, the consumer receives %j", async (seconds, text, expired) => {
-    const { broker, danube } = await createFixture({ generation: "0.15" });
+    const { broker, danube } = await createFixture();
     const steps = await danube.subscribe({ topic, subscription: "s", create });
     await restore(broker, expiring);
     setTime(Number(expiring.publishTime) + 1_000 * seconds);

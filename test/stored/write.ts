@@ -22,7 +22,7 @@ if (folder === undefined) {
   throw new Error("usage: write.ts FOLDER");
 }
 
-await using broker = await startBroker({ generation: "0.19" });
+await using broker = await startBroker();
 const options = { brokers: broker.urls, onEvent() {} };
 await using danube = connect(options);
 const create = { dispatch: "reliable" } as const;

@@ -25,13 +25,13 @@ describe("without a listener", () => {
     log.emit(warning("one"));
     log.emit(warning("one"));
     log.emit(warning("two"));
-    log.emit(warning("one", "AMBIGUOUS_OWNER"));
+    log.emit(warning("one", "BROKER_SILENT"));
     expect(warn.mock.calls).toEqual([
       ["danube: BROKER_ADDRESS: one"],
       ["danube: BROKER_ADDRESS: two"],
-      ["danube: AMBIGUOUS_OWNER: one"],
+      ["danube: BROKER_SILENT: one"],
     ]);
-    expect(log.warnings()).toEqual([warning("one"), warning("two"), warning("one", "AMBIGUOUS_OWNER")]);
+    expect(log.warnings()).toEqual([warning("one"), warning("two"), warning("one", "BROKER_SILENT")]);
   });
 
   test("limits the number of warnings separately for each warning code", () => {

@@ -57,21 +57,6 @@ test("preserves the order of more than 1,000 queued messages with the same key",
   expect(handled).toContain("other");
 });
 
-test("evicts the oldest in-process checkpoint when there are more than 1,000", async () => {
-  const { danube, broker } = await createFixture({ generation: "0.15", maxUnackedMessages: 2_000 });
-  const options = { ...billing, type: "exclusive", ack: "manual" } as const;
-  const first = await danube.subscribe(options);
-  for (const text of numberedTexts(1_001)) {
-    await broker.publish(topic, text);
-  }
-  await first.run(({ text }, { checkpoint }) => checkpoint(text()), { limit: 1_001 });
-  await first.close({ timeoutMs: 0 });
-  const redelivered: (string | undefined)[] = [];
-  const second = await danube.subscribe({ ...options, ack: "auto" });
-  await second.run(({ checkpoint }) => redelivered.push(checkpoint?.text()), { limit: 1_001 });
-  expect(redelivered).toEqual([undefined, ...numberedTexts(1_000, 1)]);
-});
-
 test("loses no messages when redeliveries exceed the client's tracking limit", async () => {
   const { danube, broker } = await createFixture({ faults: ["cursor-is-stored-late"], maxUnackedMessages: 100 });
   const orders = await danube.subscribe({ ...billing, type: "exclusive" });

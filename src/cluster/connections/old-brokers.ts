@@ -28,6 +28,8 @@ const graceMs = 250;
 const recheckMs = 60_000;
 const maxBrokers = 4_096;
 
+export const upgradeAdvice = "upgrade the broker to Danube 0.23, and until then stay on commit 1a838a7b of this client";
+
 /** Sends a check together with the first query to each broker. That query rejects with `UNSUPPORTED` if it is old. */
 export function rejectingOldBrokers(brokers: BrokerClient, checked: CheckedBrokers): BrokerClient {
   const shareCheck = singleFlight<string, Verdict>();
@@ -91,7 +93,6 @@ function hasBrokerStatus(reason: unknown, status: number): boolean {
 
 function oldBrokerError({ url, behindProxy = url }: Target): DanubeError {
   const problem = `broker ${behindProxy} is older than Danube 0.19 (CloseConsumer is unimplemented), and this client requires 0.23`;
-  const fix = "upgrade the broker to Danube 0.23, and until then stay on commit 1a838a7b of this client";
   const proxyFix = `if a gRPC proxy has responded in place of a current broker, make it forward ${closeConsumer.path}`;
-  return new DanubeError("UNSUPPORTED", `${problem}; ${fix}; ${proxyFix}`, { outcome: "not-sent" });
+  return new DanubeError("UNSUPPORTED", `${problem}; ${upgradeAdvice}; ${proxyFix}`);
 }

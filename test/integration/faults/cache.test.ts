@@ -125,7 +125,7 @@ describe("the producer cache", () => {
       String.raw`["[[\"${url}\"],false,\"${topic}\",\"danube-js\",null,null,\"shared\"]",1798075099190,0,"non-reliable",[["${url}","",false,"${url}","${producerId}",true]]]`;
 
     async function startWith(dispatch: "reliable" | "non-reliable") {
-      const broker = await start({ generation: "0.17" });
+      const broker = await start();
       await broker.createTopic(topic, { dispatch });
       const { store, values, written } = createStore();
       const options = { brokers: broker.urls };
@@ -142,7 +142,7 @@ describe("the producer cache", () => {
       expect(callCounts(broker)).toEqual(before);
     });
 
-    test("corrects a stale dispatch mode in the cache on Danube 0.17", async () => {
+    test("corrects a stale dispatch mode in the cache", async () => {
       const { broker, store, written, options, before } = await startWith("reliable");
       await publish(store, options);
       expect(callCounts(broker)).toEqual(before);

@@ -36,7 +36,6 @@ test("the inspection finds a hidden secret", () => {
 
 test.each([
   ["token", { token: secret }],
-  ["apiKey", { apiKey: secret }],
   ["proxy", { proxy: `http://shop:${secret}@proxy.invalid` }],
   ["tls", { tls: { cert: pem("client.pem"), key, passphrase: secret } }],
 ])("a client hides its %s", async (_, options) => {
@@ -44,7 +43,7 @@ test.each([
   await using danube = connect({ brokers, ...options });
   const telemetry = openTelemetry(api);
   await using traced = connect({ brokers, ...options, telemetry });
-  await using admin = "apiKey" in options ? undefined : connectAdmin({ url: brokers, ...options });
+  await using admin = connectAdmin({ url: brokers, ...options });
   const lazy = lazyProducer({ ...danube }, { topic });
   expect(leaksOf({ danube, traced, telemetry, admin, lazy, status: danube.status() })).toEqual([]);
 });

@@ -14,7 +14,6 @@ const brokers: BrokerOptions[] = [
   { host: "::1" },
   { host: "[::1]", advertisedHost: "::1", brokers: 3 },
   { host: "::1", brokers: 2, proxy: true },
-  { host: "::1", brokers: 2, generation: "0.7" },
 ];
 
 test.each(brokers)("publishes to brokers on ::1 with the options %j", async (options) => {

@@ -64,8 +64,7 @@ async function serve(
       } else if (path.endsWith("CreateProducer")) {
         respondOk(stream, toBinary(ProducerResponseSchema, create(ProducerResponseSchema, { producerId: 5n })));
       } else if (!path.endsWith("SendMessage")) {
-        // UNIMPLEMENTED, as Danube 0.16 and earlier return for unknown methods.
-        stream.respond({ ...headers, "grpc-status": "12" }, { endStream: true });
+        stream.respond({ ...headers, "grpc-status": "7" }, { endStream: true });
       } else if (isOdd(++sends)) {
         misbehave(stream, () => sockets.forEach((socket) => void socket.destroy()));
       } else {

@@ -131,17 +131,14 @@ test("runs each handler in the async context of the run() call", async () => {
   expect(found).toEqual(Array(3).fill(["outside", true]));
 });
 
-test.each(["0.15", "0.23"] as const)(
-  "a stopped shared consumer does not block other consumers on Danube %s",
-  async (generation) => {
-    const { rows, danube, broker } = await setUp(30, { generation });
-    const other = await danube.subscribe({ topic, subscription: "s" });
-    await rows.run(rows.stop as () => void);
-    expect(await other.run(() => {}, { limit: 29 })).toMatchObject({ handled: 29 });
-    await other.close();
-    await broker.publish(topic, "later");
-    const seen: string[] = [];
-    await rows.run(({ text }) => seen.push(text()), { limit: 1 });
-    expect(seen).toEqual(["later"]);
-  },
-);
+test("a stopped shared consumer does not block other consumers", async () => {
+  const { rows, danube, broker } = await setUp(30);
+  const other = await danube.subscribe({ topic, subscription: "s" });
+  await rows.run(rows.stop as () => void);
+  expect(await other.run(() => {}, { limit: 29 })).toMatchObject({ handled: 29 });
+  await other.close();
+  await broker.publish(topic, "later");
+  const seen: string[] = [];
+  await rows.run(({ text }) => seen.push(text()), { limit: 1 });
+  expect(seen).toEqual(["later"]);
+});

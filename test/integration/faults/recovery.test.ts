@@ -311,22 +311,15 @@ describe("closing during createProducer()", () => {
 });
 
 describe("persistent and unrecognized failures", () => {
-  test("reports that no broker serves an unloaded non-reliable topic", async () => {
-    const broker = await cluster({ generation: "0.15" });
+  test("reports that no broker serves a topic without an owner", async () => {
+    const broker = await cluster();
     const { send } = await client(broker).danube.createProducer({ topic, dispatch: "non-reliable" });
     await send("before");
-    await broker.unloadTopic(topic);
+    const forever = { times: Number.POSITIVE_INFINITY };
+    broker.fault({ rpc: "SendMessage", code: 14, message: "is not served by this broker any more", ...forever });
+    broker.fault({ rpc: "TopicLookup", code: 5, message: "Unable to find the requested topic", ...forever });
     const error = await failure(send("after", { timeoutMs: 1_500 }));
     expect(error.code).toBe("TIMEOUT");
-    expect(error.message).toContain("no broker serves it");
-  });
-
-  test("reports that no broker serves the topic after a standalone broker restarts", async () => {
-    const broker = await cluster({ brokers: 1, generation: "0.15" });
-    const { send } = await client(broker).danube.createProducer({ topic, dispatch: "reliable" });
-    await send("before");
-    await broker.restart(0);
-    const error = await failure(send("after", { timeoutMs: 1_500 }));
     expect(error.message).toContain("no broker serves it");
   });
 

@@ -14,7 +14,6 @@ const token = "eyJhbGciOiJIUzI1NiJ9.Y2FuYXJ5LXRva2VuLXRoYXQtc2luZ3M.C4n4rySignat
 const canaries = {
   token,
   password: "canaryPassword",
-  apiKey: "canary-api-key-0123",
   payload: "canary payload 4fe1",
   number: 4111222233334444,
   attribute: "canary attribute 9b7d",
@@ -286,7 +285,7 @@ test.each([
 
 test("rejects invalid credentials and URLs without revealing secrets", async () => {
   const brokers = await serve("none", served);
-  const { password, apiKey } = canaries;
+  const { password } = canaries;
   const connectError = (options: object) => {
     try {
       connect(options as ConnectOptions);
@@ -305,10 +304,7 @@ test("rejects invalid credentials and URLs without revealing secrets", async () 
     { brokers: `http://host#${token}` },
     { brokers, token: `${token}\r\nx-admin: 1` },
     { brokers, token: 4111222233334444 },
-    { brokers, token, apiKey },
     { brokers: "http://elsewhere.invalid", token },
-    { brokers: "http://elsewhere.invalid", apiKey },
-    { brokers, apiKey: 4111222233334444 },
   ]) {
     expect([options, connectError(options)]).toEqual([options, "TypeError"]);
   }
@@ -323,9 +319,4 @@ test("rejects invalid credentials and URLs without revealing secrets", async () 
       "UNAUTHENTICATED",
     );
   }
-  // The API key is sent in the request body, which a broker may also echo.
-  const authServer = await serve("Authenticate", () => ({ status: 3, statusMessage: `Invalid API key ${apiKey}` }));
-  expect(await use("an API key", { ...longTimeouts, brokers: authServer, token: undefined, apiKey })).toContain(
-    "UNAUTHENTICATED",
-  );
 });

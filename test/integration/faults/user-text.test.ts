@@ -9,7 +9,7 @@ import { startBroker } from "../../../src/entries/testing.ts";
 const topic = "/default/orders";
 
 async function setUp() {
-  const broker = await startBroker({ generation: "0.15" });
+  const broker = await startBroker();
   const warnings = new Map<string, string>();
   const danube = connect({
     brokers: broker.urls,

@@ -17,9 +17,9 @@ const subscriptions = [
 ] as const;
 
 const brokers: Record<string, BrokerOptions> = {
-  "a standalone 0.15": { generation: "0.15", faults: "0.15.1" },
-  "a cluster of 0.15": { generation: "0.15", faults: "0.15.1", brokers: 3 },
-  "a cluster of 0.19": { generation: "0.23", brokers: 3 },
+  "a standalone 0.15": { faults: "0.23" },
+  "a cluster of 0.15": { faults: "0.23", brokers: 3 },
+  "a cluster of 0.19": { brokers: 3 },
 };
 
 /** Each process defines the topic with its own copy of the package. */
@@ -123,16 +123,16 @@ scenario("a consumer that gives up while it creates the topic still completes it
 });
 
 scenario("a consumer recreates the subscriptions of a broker that has lost its data", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.15" });
+  const cluster = await sim.startCluster({});
   const { danube, consumers } = spawn(sim, 3);
   await danube.subscribe(consumers.billing);
-  await replaceWithEmpty(sim, cluster, { generation: "0.15" });
+  await replaceWithEmpty(sim, cluster);
   await sim.sleep(30_000);
   await expectAllToReceive(sim, 3, "billing");
 });
 
 scenario("a consumer leaves an existing topic's subscriptions alone", async (sim) => {
-  const cluster = await sim.startCluster({ generation: "0.15" });
+  const cluster = await sim.startCluster({});
   await cluster.createTopic(topic, { dispatch: "reliable" });
   const { app, danube, consumers } = spawn(sim, undefined);
   await danube.subscribe(consumers.billing);
@@ -140,7 +140,7 @@ scenario("a consumer leaves an existing topic's subscriptions alone", async (sim
 });
 
 scenario("a non-reliable topic is created without subscriptions", async (sim) => {
-  await sim.startCluster({ generation: "0.15" });
+  await sim.startCluster({});
   const app = sim.spawn();
   const { producer, consumers } = app.modules.defineTopic({ topic, dispatch: "non-reliable", subscriptions });
   const danube = app.connect();

@@ -164,9 +164,9 @@ scenario.slow("a dead letter that cannot be set up is reported under the name of
   expect(app.warnings("RECEIVE_STALLED")).toHaveLength(1);
 });
 
-describe.each(["0.15", "0.23"] as const)("on Danube %s, a client stays ready", (generation) => {
+describe("a client stays ready", () => {
   scenario.slow("while it sets up producers, subscriptions, dead letters and replies for itself", async (sim) => {
-    const { app, danube } = await start(sim, { generation, brokers: 3 });
+    const { app, danube } = await start(sim, { brokers: 3 });
     const orders = await danube.subscribe({ ...billing, deadLetter: "/default/failed" });
     const reasons = watchReadiness(app, danube);
     void orders.run(({ text, reply }) => (text() === "bad" ? Promise.reject(new Error("invalid")) : reply("ok")), {
@@ -182,7 +182,7 @@ describe.each(["0.15", "0.23"] as const)("on Danube %s, a client stays ready", (
   });
 
   scenario("while it opens an added partition", async (sim) => {
-    const { cluster, app, danube } = await start(sim, { generation });
+    const { cluster, app, danube } = await start(sim);
     const clicks = "/default/clicks";
     await cluster.createTopic(clicks, { partitions: 2 });
     const subscription = await danube.subscribe({ topic: clicks, subscription: "stats" });

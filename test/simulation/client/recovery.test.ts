@@ -63,11 +63,9 @@ async function timeOf(sim: Simulation, promise: Promise<unknown>): Promise<numbe
   return sim.now() - startedAt;
 }
 
-describe.each(["0.15", "0.17", "0.23"] as const)("a topic moves to another broker (Danube %s)", (generation) => {
-  const options: BrokerOptions = { generation, faults: ["moved-stream-stays-open"] };
-
+describe("a topic moves to another broker", () => {
   scenario("the new owner acknowledges an in-flight send within 0.2 s", async (sim) => {
-    const { cluster, owner, send } = await startProducer(sim, options);
+    const { cluster, owner, send } = await startProducer(sim);
     const sending = timeOf(sim, send("after"));
     await cluster.moveTopic(topic, (owner + 1) % 3);
     expect(await sending).toBeLessThan(200);
@@ -75,7 +73,7 @@ describe.each(["0.15", "0.17", "0.23"] as const)("a topic moves to another broke
   });
 
   scenario.each([0, 300, 600, 900])("a subscription that was idle for %i ms resumes within 2 s", async (sim, ms) => {
-    const { cluster, owner, expectDeliveryWithin } = await startConsumer(sim, options);
+    const { cluster, owner, expectDeliveryWithin } = await startConsumer(sim);
     await sim.sleep(ms);
     await cluster.moveTopic(topic, (owner + 1) % 3);
     await expectDeliveryWithin(2_000);
@@ -184,7 +182,7 @@ describe("a NAT drops the connection", () => {
   });
 
   scenario("a subscription gets its dead stream's messages although a later health check fails", async (sim) => {
-    const { cluster, app } = await start(sim, { generation: "0.15", faults: "0.15.1" });
+    const { cluster, app } = await start(sim, { faults: "0.23" });
     // A health check times out before a PING does, so the client replaces the stream.
     const orders = await app.connect({ attemptTimeoutMs: 500 }).subscribe(billing);
     const handled: string[] = [];
@@ -212,21 +210,18 @@ describe("the process is suspended", () => {
     expect(stored()).toEqual(["before", "after"]);
   });
 
-  scenario.slow.each(["0.15", "0.17", "0.23"])(
-    "another consumer receives the unacknowledged message after the ack timeout (Danube %s)",
-    async (sim, generation) => {
-      const { cluster, app, danube } = await start(sim, { generation });
-      const suspended = await danube.subscribe(billing);
-      void suspended.run(() => app.sleep(1_000));
-      await cluster.publish(topic, "order");
-      await sim.until(() => suspended.status().received === 1);
-      app.pause();
-      const handled: string[] = [];
-      void (await sim.spawn().connect().subscribe(billing)).run(({ text }) => handled.push(text()));
-      expect(await timeOf(sim, cluster.acknowledged(topic, "billing", 35_000))).toBeGreaterThan(29_000);
-      expect(handled).toEqual(["order"]);
-    },
-  );
+  scenario.slow("another consumer receives the unacknowledged message after the ack timeout", async (sim) => {
+    const { cluster, app, danube } = await start(sim);
+    const suspended = await danube.subscribe(billing);
+    void suspended.run(() => app.sleep(1_000));
+    await cluster.publish(topic, "order");
+    await sim.until(() => suspended.status().received === 1);
+    app.pause();
+    const handled: string[] = [];
+    void (await sim.spawn().connect().subscribe(billing)).run(({ text }) => handled.push(text()));
+    expect(await timeOf(sim, cluster.acknowledged(topic, "billing", 35_000))).toBeGreaterThan(29_000);
+    expect(handled).toEqual(["order"]);
+  });
 
   scenario.each(["shared", "exclusive", "key-shared"])(
     "the only consumer handles every unacknowledged message once it resumes (%s)",

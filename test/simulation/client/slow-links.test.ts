@@ -213,8 +213,7 @@ describe("failures during a transfer", () => {
   });
 
   scenario.slow.each(transportNames)("%s does not let a hung topic block a healthy one", async (sim, transport) => {
-    const broker: BrokerOptions = { generation: "0.15", faults: ["unread-stream-blocks-topic"] };
-    const { cluster, app, create } = await setUp(sim, slow, transports[transport], broker);
+    const { cluster, app, create } = await setUp(sim, slow, transports[transport]);
     const [healthy, hung] = await Promise.all([
       create({ deduplicate: false }),
       create({ topic: "/default/hung", deduplicate: false }),

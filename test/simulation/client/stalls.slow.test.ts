@@ -178,28 +178,9 @@ describe("stalls", () => {
       await sim.until(() => cluster.topics().find((info) => info.topic === owned)?.servedBy.length === 1);
     }
 
-    scenario.each([
-      ["0.15", "0.15.1"],
-      ["0.17", "0.17"],
-    ])("reports a possibly stalled subscription on Danube %s", async (sim, generation, faults) => {
-      const { cluster, danube, publish } = await start(sim, { generation, faults, brokers: 3 });
-      const orders = await danube.subscribe(billing);
-      void orders.run(() => {});
-      await failOver(sim, cluster, topic, () => publish(1));
-      await sim.until(() => warningsOf(danube).includes("SUBSCRIPTION_SUSPECT"), reportMs);
-      const message = expect.stringMatching(/may be stalled.*failover.*"admin"/);
-      expect(danube.status().stalls).toMatchObject([
-        { code: "BACKLOG_SUSPECT", topic },
-        { code: "SUBSCRIPTION_SUSPECT", topic, message },
-      ]);
-      expect((await orders.explain()).reasons).toContainEqual(message);
-      expect(danube.health()).toMatchObject(ready);
-    });
-
     scenario("reports that messages may have been skipped after the broker starts a new log", async (sim) => {
       const { cluster, danube, publish, expectStall } = await start(sim, {
-        generation: "0.17",
-        faults: "0.17",
+        faults: "0.23",
         brokers: 3,
       });
       const orders = await danube.subscribe(billing);
@@ -216,9 +197,8 @@ describe("stalls", () => {
       expect(danube.health()).toMatchObject(ready);
     });
 
-    scenario("reports no stall on Danube 0.23, which keeps the topic's log", async (sim) => {
+    scenario("reports no stall if the new owner has the topic's log", async (sim) => {
       const { cluster, danube, publish } = await start(sim, {
-        faults: "0.23",
         brokers: 3,
       });
       const orders = await danube.subscribe(billing);
@@ -229,81 +209,38 @@ describe("stalls", () => {
       expect(warningsOf(danube)).not.toContain("SUBSCRIPTION_SUSPECT");
     });
 
-    scenario.each([
-      ["0.15", "0.15.1", 2],
-      ["0.17", "0.17", 2],
-      ["0.23", "0.23", 1],
-    ])("a requester keeps receiving replies on Danube %s", async (sim, generation, faults, names) => {
-      const { cluster, danube } = await start(sim, { generation, faults, brokers: 3, loadMs: 1 });
+    scenario("a requester keeps receiving replies", async (sim) => {
+      const { cluster, danube } = await start(sim, { faults: "0.23", brokers: 3, loadMs: 1 });
       const service = await sim.spawn().connect().subscribe(billing);
       void service.run(({ reply, text }) => reply(text()));
       const { request } = await danube.createRequester({ topic });
-      const seen = new Set<string | undefined>();
-      const expectReply = async (timeoutMs = 30_000) => {
+      const expectReply = async (timeoutMs = 30_000) =>
         expect((await request("price", { timeoutMs })).text()).toBe("price");
-        // Use the newest subscription: its predecessor may still be closing.
-        seen.add(danube.status().subscriptions.at(-1)?.subscription);
-      };
       await failOver(sim, cluster, "/default/_replies", () => expectReply());
       // Replies to a stalled subscription are lost, so these attempts use a short timeout.
       await sim.eventually(() => expectReply(2_000));
       for (let i = 0; i < 50; i++) {
         await expectReply();
       }
-      expect(seen.size).toBe(names);
     });
 
-    scenario.each([
-      ["keeps", "0.23"],
-      ["replaces", "0.17"],
-    ])("a requester %s its subscription on Danube %s if the reply topic loads slowly", async (sim, action, version) => {
-      const { cluster, danube } = await start(sim, { generation: version, faults: version, brokers: 3, loadMs: 2_500 });
+    scenario("a requester keeps its subscription if the reply topic loads slowly", async (sim) => {
+      const { cluster, danube } = await start(sim, { brokers: 3, loadMs: 2_500 });
       void (await sim.spawn().connect().subscribe(billing)).run(({ reply }) => reply("42"));
       const { request } = await danube.createRequester({ topic });
       const before = danube.status().subscriptions[0]?.subscription;
       await failOver(sim, cluster, "/default/_replies", () => request("price"));
       await sim.sleep(5_000);
       const isKept = danube.status().subscriptions.map(({ subscription }) => subscription === before);
-      expect(isKept).toEqual([action === "keeps"]);
+      expect(isKept).toEqual([true]);
       expect((await request("price")).text()).toBe("42");
     });
   });
-
-  scenario.each(["exclusive", "shared"])(
-    "reports that the backlog may have been lost (%s subscription)",
-    async (sim, type) => {
-      const { danube, publish, expectStall } = await start(sim, { generation: "0.15", faults: "0.15.1" });
-      let orders = await danube.subscribe({ ...billing, type });
-      if (type === "exclusive") {
-        await orders.close();
-        // Until the broker notices, it would still dispatch the first messages to the closed consumer.
-        await sim.sleep(3_000);
-        await publish(1_000);
-        orders = await danube.subscribe({ ...billing, type });
-      } else {
-        await publish(1_000);
-      }
-      void orders.run(() => {});
-      await expectStall("BACKLOG_SUSPECT", /may have lost messages.*256/, orders);
-      expect(danube.health()).toMatchObject(ready);
-      const reportedMs = await sim.until(() => danube.status().stalls.length === 0, 600_000);
-      expect(reportedMs / 60_000, "minutes for which the stall is reported").toBeCloseTo(5, 1);
-    },
-  );
-
-  scenario("reports a stall when Danube 0.17 stops delivering to a lagging subscription", async (sim) => {
-    const { danube, publish, expectStall } = await start(sim, { generation: "0.17", faults: "0.17" });
-    const orders = await danube.subscribe(billing);
-    await publish(1_000);
-    void orders.run(() => {});
-    await expectStall("SUBSCRIPTION_SUSPECT", /may be stalled.*newer message.*unload/, orders);
-    expect(danube.health()).toMatchObject(ready);
-  });
 });
 
-describe.each(["0.15", "0.17", "0.23"] as const)("a healthy application on Danube %s", (generation) => {
+describe("a healthy application", () => {
   scenario("reports no stall during normal operation", async (sim) => {
-    const { danube, publish, expectHealthy } = await start(sim, { generation });
+    const { danube, publish, expectHealthy } = await start(sim);
     const subscribe = (subscription: string) => danube.subscribe({ topic, subscription, type: "exclusive" });
     const [drained, serial, parallel, standby] = await Promise.all(["a", "b", "c", "d"].map(subscribe));
     await sim.spawn().connect().subscribe({ topic, subscription: "d", type: "exclusive" });
@@ -340,21 +277,18 @@ scenario.each(["ready()", "one burst", "a fixed concurrency"])(
 );
 
 describe("a healthy application with replicas", () => {
-  scenario.each(["0.15", "0.17", "0.23"])(
-    "reports no stall while replicas and temporary subscriptions open and close on Danube %s",
-    async (sim, generation) => {
-      const { danube, admin, publish, expectHealthy } = await start(sim, { generation });
-      void (await danube.subscribe(billing)).run(() => {});
-      const healthy = expectHealthy();
-      for (let i = 0; i < 5; i++) {
-        const replica = sim.spawn().connect();
-        const page = await danube.subscribe({ topic, subscription: `page-${i}`, temporary: true, admin });
-        void (await replica.subscribe(billing)).run(() => {});
-        await publish(400);
-        await Promise.all([replica.close(), page.close()]);
-        expect(warningsOf(replica)).toEqual([]);
-      }
-      await healthy;
-    },
-  );
+  scenario("reports no stall while replicas and temporary subscriptions open and close", async (sim) => {
+    const { danube, admin, publish, expectHealthy } = await start(sim);
+    void (await danube.subscribe(billing)).run(() => {});
+    const healthy = expectHealthy();
+    for (let i = 0; i < 5; i++) {
+      const replica = sim.spawn().connect();
+      const page = await danube.subscribe({ topic, subscription: `page-${i}`, temporary: true, admin });
+      void (await replica.subscribe(billing)).run(() => {});
+      await publish(400);
+      await Promise.all([replica.close(), page.close()]);
+      expect(warningsOf(replica)).toEqual([]);
+    }
+    await healthy;
+  });
 });

@@ -24,7 +24,7 @@ test("the errors for a bare Zod schema suggest json()", async () => {
 });
 
 test("the errors for an admin port as the broker suggest the client port", async () => {
-  const { broker, client } = await createFixture({ generation: "0.15" });
+  const { broker, client } = await createFixture();
   const danube = client({ brokers: broker.adminUrl });
   const results = await Promise.allSettled([
     danube.ready(),

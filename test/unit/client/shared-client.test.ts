@@ -96,7 +96,7 @@ test.each([
   ["an intent", { create: { intent: "task_queue" } }],
 ] as const)("makes one RPC per request for a cached producer with %s", async (_, options) => {
   const calls: string[] = [];
-  const { danube } = keep(await start({ generation: "0.23" }), {
+  const { danube } = keep(await start(), {
     interceptors: [(next) => (request) => next(request).finally(() => calls.push(request.method.name))],
   });
   await (await danube.createProducer({ topic, ...options })).send("first");
@@ -107,7 +107,7 @@ test.each([
 });
 
 test('does not reuse a cached producer if the "subscriptions" option differs', async () => {
-  const { danube } = keep(await start({ generation: "0.23" }));
+  const { danube } = keep(await start());
   await danube.createProducer({ topic, dispatch: "reliable" });
   serving = "b";
   await (await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] })).send("kept");
@@ -118,7 +118,7 @@ test('does not reuse a cached producer if the "subscriptions" option differs', a
 });
 
 test("recreates a producer's subscriptions after the topic is deleted", async () => {
-  const broker = await start({ generation: "0.23" });
+  const broker = await start();
   const { danube } = keep(broker);
   const options = { topic, subscriptions: [{ name: "billing" }] };
   await danube.createProducer(options);
@@ -152,29 +152,22 @@ test("caches producers with different options separately", async () => {
   }
 });
 
-test.each(["0.4", "0.5", "0.6"] as const)(
-  "reuses the producer and its schema encoding across requests on Danube %s",
-  async (generation) => {
-    const broker = await start({ generation });
-    const { danube, events } = keep(broker);
-    const schema = int64("numbers");
-    const retained = await danube.createProducer({ topic, schema });
-    await retained.send(1n);
-    const before = broker.calls("CreateProducer");
-    for (const request of ["b", "c"]) {
-      serving = request;
-      await retained.send(2n);
-      await (await danube.createProducer({ topic, schema })).send(3n);
-    }
-    const generations = events.flatMap((event) => (event.type === "protocol-found" ? [event.protocol] : []));
-    expect([broker.calls("CreateProducer") - before, generations]).toEqual([
-      0,
-      generation === "0.6" ? [] : [generation],
-    ]);
-    const messages = broker.messages(topic).map(({ payload }) => payload);
-    expect([messages.length, new Set(messages.map(({ length }) => length)).size]).toEqual([5, 1]);
-  },
-);
+test("reuses the producer and its schema encoding across requests", async () => {
+  const broker = await start();
+  const { danube } = keep(broker);
+  const schema = int64("numbers");
+  const retained = await danube.createProducer({ topic, schema });
+  await retained.send(1n);
+  const before = broker.calls("CreateProducer");
+  for (const request of ["b", "c"]) {
+    serving = request;
+    await retained.send(2n);
+    await (await danube.createProducer({ topic, schema })).send(3n);
+  }
+  expect(broker.calls("CreateProducer")).toBe(before);
+  const messages = broker.messages(topic).map(({ payload }) => payload);
+  expect([messages.length, new Set(messages.map(({ length }) => length)).size]).toEqual([5, 1]);
+});
 
 test("spreads messages across partitions when each producer sends only one message", async () => {
   const broker = await start();

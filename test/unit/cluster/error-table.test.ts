@@ -57,8 +57,6 @@ describe("known broker errors and variants of their messages", () => {
 describe("other calls and partial error messages", () => {
   // biome-ignore format: one row per line
   test.each<[AnyCall, Code, string, DanubeErrorCode, Action]>([
-    ["Authenticate", Code.InvalidArgument, "Invalid API key", "UNAUTHENTICATED", "fail"],
-    ["Authenticate", Code.Unimplemented, "", "UNSUPPORTED", "fail"],
     ["Subscribe", Code.PermissionDenied, "Not able to subscribe to the topic /default/a due to something new", "UNAVAILABLE", "locate"],
     ["TopicLookup", Code.PermissionDenied, "http://proxy:8080 answered with HTTP 403", "PERMISSION_DENIED", "fail"],
     ["CreateProducer", Code.Internal, "ProducerRequest.dispatch_strategy: invalid wire type: Varint (expected LengthDelimited)", "PROTOCOL", "fail"],

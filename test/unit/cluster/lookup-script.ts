@@ -14,8 +14,6 @@ export interface FoundTopic {
 
 export interface FakeBroker {
   lookup(topic: string): FoundTopic | Promise<FoundTopic>;
-  /** Handles TopicPartitions. If omitted, the call fails with PERMISSION_DENIED. */
-  names?: (prefix: string) => string[];
 }
 
 export interface FakeBrokers {
@@ -41,12 +39,10 @@ export function notFound(): never {
 /** Creates a client for fake brokers that serve only lookups. */
 export function fakeBrokers(brokers: Record<string, FakeBroker>): FakeBrokers {
   const lookups: string[] = [];
-  const client = brokerClient(({ url, method, request, header }) => {
+  const client = brokerClient(({ url, request, header }) => {
     const { topic } = request as { topic: string };
     const name = header.get("x-danube-broker-url") ?? url;
-    if (method === "TopicLookup") {
-      lookups.push(`${name} ${topic}`);
-    }
+    lookups.push(`${name} ${topic}`);
     const broker = brokers[name];
     if (!broker && name !== url) {
       throw new CallFailure("status", "upstream connect error", { status: Code.Unavailable });
@@ -54,13 +50,7 @@ export function fakeBrokers(brokers: Record<string, FakeBroker>): FakeBrokers {
     if (!broker) {
       throw new CallFailure("unreachable", `cannot connect to ${url}: connect ECONNREFUSED`);
     }
-    if (method === "TopicLookup") {
-      return broker.lookup(topic);
-    }
-    if (!broker.names) {
-      throw new CallFailure("status", "no binding grants Lookup", { status: Code.PermissionDenied });
-    }
-    return { partitions: broker.names(topic) };
+    return broker.lookup(topic);
   });
   return { client, brokers, lookups };
 }

@@ -1,13 +1,10 @@
 import { expect, vi } from "vitest";
 import { directTarget } from "../../../src/cluster/connections/connection-pool.ts";
 import { createLookups, type LookupOptions, type Lookups } from "../../../src/cluster/routing/lookup.ts";
-import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import type { Owner } from "../../../src/cluster/routing/ownership.ts";
 import { createSeeds } from "../../../src/cluster/routing/seed-selector.ts";
-import { createTopicWaits } from "../../../src/cluster/routing/topic-waits.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
-import { CallFailure } from "../../../src/transport/call-failure.ts";
-import * as Code from "../../../src/wire/code.ts";
+import type { CallFailure } from "../../../src/transport/call-failure.ts";
 import { trackPromise } from "../../support/outcomes.ts";
 import { type FakeBroker, type FakeBrokers, type FoundTopic, fakeBrokers } from "./lookup-script.ts";
 
@@ -16,28 +13,9 @@ export const b = "http://b:1";
 export const c = "http://c:1";
 export const topic = "/default/orders";
 
-/** A broker that responds to every lookup with `response`, and lists `names` if provided. */
-export function respondWith(response: FoundTopic | (() => FoundTopic), names?: string[]): FakeBroker {
-  return {
-    lookup: () => (typeof response === "function" ? response() : response),
-    ...(names && { names: listing(names) }),
-  };
-}
-
-/** Emulates topic listing: returns an exact match if there is one, otherwise all names with the prefix. */
-export function listing(names: readonly string[]): (prefix: string) => string[] {
-  return (prefix) => (names.includes(prefix) ? [prefix] : names.filter((name) => name.startsWith(prefix)));
-}
-
-/** Like `listing`, for Danube 0.17 or later, which rejects a trailing slash. */
-export function laterListing(names: readonly string[]): (prefix: string) => string[] {
-  const list = listing(names);
-  return (prefix) => {
-    if (prefix.endsWith("/")) {
-      throw new CallFailure("status", "invalid format", { status: Code.InvalidArgument });
-    }
-    return list(prefix);
-  };
+/** A broker that responds to every lookup with `response`. */
+export function respondWith(response: FoundTopic | (() => FoundTopic)): FakeBroker {
+  return { lookup: () => (typeof response === "function" ? response() : response) };
 }
 
 export function fails(failure: CallFailure): FakeBroker {
@@ -71,9 +49,6 @@ export function lookupAmong(
     allowInsecure: false,
     gateway: false,
     mapBrokerUrl: undefined,
-    newTopics: new NewTopics(),
-    waits: createTopicWaits(),
-    closed: new AbortController().signal,
     ...options,
   });
   const find = (name = topic, signal = new AbortController().signal) => lookup(name, signal);

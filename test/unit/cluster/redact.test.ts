@@ -72,13 +72,11 @@ describe("credentials.redact()", () => {
     return typeof result === "function" ? result(new AbortController().signal) : result;
   };
 
-  test("redacts the current token, previous tokens and the API key", async () => {
+  test("redacts the current token and previous tokens", async () => {
     let tokenCalls = 0;
     const credentials = createCredentials(async () => ({ token: `token-number-${++tokenCalls}`, expiresAtMs: 0 }), {
       allowInsecure: false,
-      apiKey: "api-key-1",
     });
-    expect(credentials.redact("token-number-1 api-key-1")).toBe("token-number-1 [secret]");
     await getToken(credentials);
     await getToken(credentials);
     expect(credentials.redact("token-number-1, token-number-2 and token-number-3")).toBe(

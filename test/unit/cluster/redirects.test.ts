@@ -2,8 +2,8 @@ import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { CallFailure } from "../../../src/entries/main.ts";
 import { settled, trackPromise } from "../../support/outcomes.ts";
-import { connectTo, redirectTo } from "./lookup-script.ts";
-import { a, b, c, fails, laterListing, listing, lookupAmong, respondWith, topic } from "./lookups.ts";
+import { connectTo, type FoundTopic, notFound, redirectTo } from "./lookup-script.ts";
+import { a, b, c, fails, lookupAmong, respondWith, topic } from "./lookups.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -57,32 +57,6 @@ describe("Redirect responses", () => {
     expect(mapped.message).toContain(c);
   });
 
-  test("fails with UNAVAILABLE on a redirect loop", async () => {
-    const { failure, lookups } = lookupAmong({
-      [a]: respondWith(redirectTo(b)),
-      [b]: respondWith(redirectTo(c)),
-      [c]: respondWith(redirectTo(b)),
-    });
-    expect(await failure()).toMatchObject({ kind: "status", status: Code.Unavailable });
-    expect(lookups.length).toBeLessThan(10);
-  });
-
-  test("finds the topic owner through another seed broker after a redirect loop", async () => {
-    const brokers = {
-      [a]: respondWith(redirectTo(b)),
-      [b]: respondWith(redirectTo(a)),
-      [c]: respondWith(connectTo(c)),
-    };
-    const { find } = lookupAmong(brokers, { seeds: [a, b, c] });
-    expect((await find()).target.url).toBe(c);
-  });
-
-  test("reports the topic as unassigned if topics with the same prefix cause a redirect loop", async () => {
-    const names = [`${topic}-part-0`, `${topic}-part-1`];
-    const { find } = lookupAmong({ [a]: respondWith(redirectTo(b), names), [b]: respondWith(redirectTo(a), names) });
-    expect(await find()).toMatchObject({ assigned: false });
-  });
-
   test("suggests fixes in the error for a redirect to an unreachable broker", async () => {
     const { failure } = lookupAmong({ [a]: respondWith(redirectTo(c)), [b]: respondWith(redirectTo(c)) });
     const reason = await failure();
@@ -105,25 +79,6 @@ describe("Redirect responses", () => {
   test("tries another seed broker after a redirect to an unreachable broker", async () => {
     const { find } = lookupAmong({ [a]: respondWith(redirectTo(c)), [b]: respondWith(connectTo(b)) });
     expect((await find()).target.url).toBe(b);
-  });
-
-  test.each([
-    ["queries only the seed brokers", "/default/other", []],
-    ["queries all known brokers for an ambiguous topic name", `${topic}-eu`, ["http://d:1"]],
-  ])("%s after a redirect to an unreachable broker", async (_, other, extraUrls) => {
-    const d = "http://d:1";
-    const { find, lookups } = lookupAmong({
-      [a]: { lookup: (name) => redirectTo(name === topic ? c : d), names: listing([topic, other]) },
-      [d]: respondWith(connectTo(d)),
-    });
-    // This lookup discovers broker d.
-    await find(other);
-    lookups.length = 0;
-    await find().catch(() => {});
-    const seedsAndOwner = [a, c, b];
-    expect(lookups).toEqual(
-      [...seedsAndOwner, ...(extraUrls.length > 0 ? [b, ...extraUrls] : [])].map((url) => `${url} ${topic}`),
-    );
   });
 
   test("warns about an unroutable address but not about a refused connection", async () => {
@@ -159,236 +114,61 @@ describe("Redirect responses", () => {
   });
 });
 
-describe("topic names with a common prefix", () => {
-  const longer = `${topic}-eu`;
+describe("an owner that has not loaded the topic", () => {
+  let startedAt = 0;
+  beforeEach(() => {
+    startedAt = Date.now();
+  });
+  const changing = (ms: number, earlier: () => FoundTopic, later: () => FoundTopic) =>
+    respondWith(() => (Date.now() - startedAt < ms ? earlier() : later()));
 
-  test("accepts a redirect after two seconds if the topic name is unambiguous", async () => {
-    const { find, warnings } = lookupAmong({
-      [a]: respondWith(redirectTo(c), [topic]),
-      [c]: respondWith(redirectTo(c)),
-    });
+  test.each([
+    [30, "itself", () => redirectTo(c)],
+    [600, "itself", () => redirectTo(c)],
+    [600, "the seed", () => redirectTo(a)],
+    [600, "no broker", notFound],
+  ])("is found soon after it has loaded it in %i ms, while it names %s", async (loadMs, _, unloaded) => {
+    const { find } = lookupAmong({ [a]: respondWith(redirectTo(c)), [c]: changing(loadMs, unloaded, () => connectTo(c)) });
     const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(1_900);
+    await vi.advanceTimersByTimeAsync(loadMs - 1);
     expect(result.state).toBe("pending");
-    await vi.advanceTimersByTimeAsync(100);
-    expect([result.value, warnings()]).toMatchObject([{ target: { url: c }, isAuthoritative: false }, []]);
-  });
-
-  test("polls all seed brokers if the topic name is ambiguous", async () => {
-    let loaded = false;
-    const { find } = lookupAmong({
-      // The redirect points to the owner of orders-eu. The owner of orders is b, which has not loaded it yet.
-      [a]: respondWith(redirectTo(c), [topic, longer]),
-      [b]: respondWith(() => (loaded ? connectTo(b) : redirectTo(c))),
-      [c]: respondWith(redirectTo(c)),
-    });
-    const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(500);
-    expect(result.state).toBe("pending");
-    loaded = true;
-    await vi.advanceTimersByTimeAsync(200);
-    expect(result.value).toMatchObject({ target: { url: b } });
-  });
-
-  test("discovers brokers by looking up other topics in the namespace", async () => {
-    const d = "http://d:1";
-    const { find } = lookupAmong(
-      {
-        [a]: {
-          lookup: (name) => redirectTo(name === "/default/far" ? d : c),
-          names: listing([topic, longer, "/default/far"]),
-        },
-        [c]: respondWith(redirectTo(c)),
-        [d]: respondWith(connectTo(d)),
-      },
-      { seeds: [a] },
-    );
-    const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(300);
-    expect(result.value).toMatchObject({ target: { url: d } });
-  });
-
-  test("discovers brokers by looking up similarly named topics on Danube 0.17 or later", async () => {
-    const d = "http://d:1";
-    const shorter = topic.slice(0, -1);
-    const names = listing([shorter, topic, longer, "/default/other"]);
-    const { find } = lookupAmong(
-      {
-        [a]: {
-          lookup: (name) => redirectTo(name === "/default/other" ? d : c),
-          names(prefix) {
-            if (prefix.endsWith("/")) {
-              throw new Error(`The topic: ${prefix} has an invalid format`);
-            }
-            return names(prefix);
-          },
-        },
-        [c]: respondWith(redirectTo(c)),
-        [d]: respondWith(connectTo(d)),
-      },
-      { seeds: [a] },
-    );
-    const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(300);
-    expect(result.value).toMatchObject({ target: { url: d } });
-  });
-
-  test("finds the topic owner without looking up all 1,000 topics in the namespace", async () => {
-    const d = "http://d:1";
-    const topics = Array.from({ length: 1_000 }, (_, i) => `/default/t${String(i).padStart(4, "0")}`);
-    const { find, lookups } = lookupAmong(
-      {
-        [a]: {
-          lookup: (name) => redirectTo(topics.indexOf(name) in topics && topics.indexOf(name) < 100 ? d : c),
-          names: listing([topic, longer, ...topics]),
-        },
-        [c]: respondWith(redirectTo(c)),
-        [d]: respondWith(connectTo(d)),
-      },
-      { seeds: [a] },
-    );
-    const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(3_000);
-    expect(result.value).toMatchObject({ target: { url: d } });
-    // Topics are sampled a few dozen at a time, including the one with the common prefix.
-    expect(lookups.length).toBeLessThan(500);
-    expect(lookups).toContain(`${a} ${longer}`);
-  });
-
-  test("queries all known brokers if the topic name may be a suffix of a longer topic name", async () => {
-    const names = laterListing([topic]);
-    const { find } = lookupAmong({
-      // The broker of /plant/default/orders.
-      [a]: { ...respondWith(redirectTo(c)), names },
-      [b]: respondWith(connectTo(b)),
-      [c]: respondWith(redirectTo(c)),
-    });
-    // A new topic whose second owner is still loading it gets the same responses.
-    const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(1_000);
-    expect(result.value).toMatchObject({ target: { url: b } });
+    await vi.advanceTimersByTimeAsync(0.25 * loadMs + 10);
+    expect(result.value).toMatchObject({ target: { url: c }, isAuthoritative: true });
   });
 
   test.each([
-    ["/default/t-part-10", "/default/t-part-1"],
-    ["/iot/temp/c", "/iot/temp"],
-    ["/iot/temp/10", "/iot/temp/1"],
-  ])("distinguishes topic %s from %s on brokers that cannot list a namespace", async (name, other) => {
-    const { find } = lookupAmong({
-      [a]: { ...respondWith(redirectTo(c)), names: laterListing([name, other]) },
-      [c]: respondWith(redirectTo(c)),
-    });
-    // The name is unambiguous, so the lookup waits only for the owner to load the topic.
-    const result = trackPromise(find(name));
-    await vi.advanceTimersByTimeAsync(2_000);
-    expect(result.value).toMatchObject({ target: { url: c } });
-  });
-
-  test("follows the redirect if none of several seed brokers confirms topic ownership", async () => {
-    const { find, warnings } = lookupAmong({
-      [a]: respondWith(redirectTo(c), [topic, longer]),
-      [b]: respondWith(redirectTo(c)),
-      [c]: respondWith(redirectTo(c)),
-    });
-    const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(2_900);
-    expect(result.state).toBe("pending");
-    await vi.advanceTimersByTimeAsync(300);
-    expect(result.value).toMatchObject({ target: { url: c } });
+    ["names itself", () => redirectTo(c)],
+    ["names the seed", () => redirectTo(a)],
+    ["does not find it", notFound],
+  ])("is never accepted while it %s", async (_, response) => {
+    const { failure, lookups, warnings } = lookupAmong({ [a]: respondWith(redirectTo(c)), [c]: respondWith(response) });
+    expect(await failure()).toMatchObject({ kind: "refused", message: expect.stringContaining("has not loaded it") });
+    expect(lookups.length).toBeLessThan(100);
     expect(warnings()).toEqual([]);
   });
 
-  test("fails the lookup of an ambiguous topic name if there is only one seed broker", async () => {
-    const { failure, warnings } = lookupAmong(
-      { [a]: respondWith(redirectTo(c), [topic, longer]), [c]: respondWith(redirectTo(c)) },
-      { seeds: [a] },
-    );
-    const reason = await failure();
-    expect(reason).toMatchObject({ kind: "status", status: Code.Unavailable });
-    expect(reason.message).toContain(longer);
-    expect(warnings()).toEqual(["AMBIGUOUS_OWNER"]);
-  });
-
-  test("reports a nonexistent topic as unassigned if its name is a prefix of another topic", async () => {
-    const { find } = lookupAmong({ [a]: respondWith(redirectTo(c), [longer]), [c]: respondWith(redirectTo(c)) });
+  test("is given up when the seed no longer finds the topic", async () => {
+    const { find } = lookupAmong({ [a]: changing(100, () => redirectTo(c), notFound), [c]: respondWith(notFound) });
     const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(100);
-    expect(result.value).toMatchObject({ target: { url: a, behindProxy: undefined }, assigned: false });
-  });
-
-  test("waits before following a redirect if topics cannot be listed", async () => {
-    let loaded = false;
-    const brokers = {
-      [a]: respondWith(redirectTo(c)),
-      [b]: respondWith(() => (loaded ? connectTo(b) : redirectTo(c))),
-      [c]: respondWith(redirectTo(c)),
-    };
-    const pending = trackPromise(lookupAmong(brokers).find());
-    await vi.advanceTimersByTimeAsync(2_900);
-    expect(pending.state).toBe("pending");
-    await vi.advanceTimersByTimeAsync(300);
-    expect(pending.value).toMatchObject({ target: { url: c } });
-    const found = trackPromise(lookupAmong(brokers).find());
-    await vi.advanceTimersByTimeAsync(500);
-    loaded = true;
     await vi.advanceTimersByTimeAsync(200);
-    expect(found.value).toMatchObject({ target: { url: b } });
+    expect(result.value).toMatchObject({ target: { url: a }, assigned: false });
   });
 
-  test("stops polling without a warning when the signal aborts", async () => {
-    const { find, warnings } = lookupAmong({
-      [a]: respondWith(redirectTo(c), [topic, longer]),
-      [b]: respondWith(redirectTo(c)),
-      [c]: respondWith(redirectTo(c)),
-    });
+  test("is not polled after the signal aborts", async () => {
+    const { find } = lookupAmong({ [a]: respondWith(redirectTo(c)), [c]: respondWith(redirectTo(c)) });
     const controller = new AbortController();
     const result = trackPromise(find(topic, controller.signal));
     await vi.advanceTimersByTimeAsync(250);
     controller.abort();
     await settled();
-    expect(result.state).not.toBe("pending");
-    expect(vi.getTimerCount()).toBe(0);
-    expect(warnings()).toEqual([]);
+    expect([result.state, vi.getTimerCount()]).toEqual(["rejected", 0]);
   });
 });
 
-describe("slow brokers and topic names with a common prefix", () => {
-  const d = "http://d:1";
-  const names = listing([topic, `${topic}-eu`, "/default/far"]);
-  const delayed = <T>(ms: number, value: T) => new Promise<T>((resolve) => setTimeout(() => resolve(value), ms));
-
-  test("queries a broker that is discovered after the usual wait has ended", async () => {
-    const { find } = lookupAmong(
-      {
-        [a]: { lookup: (name) => (name === "/default/far" ? delayed(4_000, redirectTo(d)) : redirectTo(c)), names },
-        [c]: respondWith(redirectTo(c)),
-        [d]: respondWith(connectTo(d)),
-      },
-      { seeds: [a] },
-    );
-    const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(60_000);
-    expect(result.value).toMatchObject({ target: { url: d }, isAuthoritative: true });
-  });
-
-  test("waits for a slow topic owner instead of accepting an unconfirmed redirect", async () => {
-    const { find } = lookupAmong({
-      [a]: { lookup: () => redirectTo(c), names },
-      [b]: { lookup: () => delayed(2_000, connectTo(b)) },
-      [c]: respondWith(redirectTo(c)),
-    });
-    const result = trackPromise(find());
-    await vi.advanceTimersByTimeAsync(60_000);
-    expect(result.value).toMatchObject({ target: { url: b }, isAuthoritative: true });
-  });
-});
-
-test("gives up on a chain of redirects that never repeats a broker", async () => {
-  const urls = Array.from({ length: 40 }, (_, i) => `http://hop-${i}:1`);
-  const chain = urls.map((url, i) => [
-    url,
-    respondWith(i + 1 < urls.length ? redirectTo(urls[i + 1] as string) : connectTo(url)),
-  ]);
-  const { failure } = lookupAmong(Object.fromEntries(chain), { seeds: urls.slice(0, 1) });
-  expect(await failure()).toMatchObject({ message: expect.stringContaining("redirect") });
+test("follows a failover while the target of a redirect hangs", async () => {
+  const failoverAt = Date.now() + 3_000;
+  const seed = respondWith(() => (Date.now() < failoverAt ? redirectTo(c) : connectTo(a)));
+  const result = trackPromise(lookupAmong({ [a]: seed, [c]: { lookup: () => new Promise(() => {}) } }).find());
+  await vi.advanceTimersByTimeAsync(4_000);
+  expect(result.value).toMatchObject({ target: { url: a }, isAuthoritative: true });
 });

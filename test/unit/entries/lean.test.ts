@@ -32,9 +32,9 @@ const build = publishOnlyBuild(transports, full);
 
 async function client(
   options: Partial<ConnectOptions> = {},
-  version?: "0.5" | "0.23",
+  brokers = 1,
 ): Promise<{ danube: Danube; broker: EmbeddedBroker }> {
-  const broker = await startBroker(version ? { generation: version, brokers: 3 } : {});
+  const broker = await startBroker({ brokers });
   const danube = connectWith({ brokers: broker.urls, onEvent() {}, ...options }, build);
   onTestFinished(() => broker.close());
   onTestFinished(() => danube.close());
@@ -58,7 +58,7 @@ test.each<[string, Schema<never, unknown> | undefined, unknown]>([
 });
 
 test("supports task queue options in the publish-only build", async () => {
-  const { danube, broker } = await client({}, "0.23");
+  const { danube, broker } = await client({}, 3);
   const { send, dispatch } = await danube.createProducer({ topic: "/default/lean", create: { intent: "task_queue" } });
   await send("job", { ttlMs: 60_000, task: "report" });
   expect(dispatch).toBe("reliable");
@@ -115,23 +115,10 @@ describe("connect() in the publish-only build", () => {
     const options = { brokers: "http://b", telemetry: { instrument: (danube: Danube) => danube } };
     expect(() => connectWith(options, build)).toThrow(/^"telemetry" is not available .*full$/);
   });
-
-  test('rejects a "protocol" option that specifies a version before 0.6', () => {
-    expectRejected({ protocol: "0.4" }).toThrow(/^"protocol" cannot be "0.4" in this entry point; .*full$/);
-    expect(connectWith({ brokers: "http://b", protocol: "0.6" }, build).status().protocol).toBe("0.6");
-  });
-});
-
-test("suggests the full entry point when the broker runs Danube 0.5", async () => {
-  const { danube } = await client({ createTimeoutMs: 5_000 }, "0.5");
-  expect(await rejection(danube.createProducer({ topic: "/default/lean" }))).toMatchObject({
-    code: "PROTOCOL",
-    message: expect.stringMatching(/for older brokers, import from .*full/),
-  });
 });
 
 test("the full web entry point accepts options that the publish-only build rejects", async () => {
-  const options: ConnectOptions = { brokers: "http://b", interceptors: [(next) => next], protocol: "0.4" };
+  const options: ConnectOptions = { brokers: "http://b", interceptors: [(next) => next] };
   expect(() => connectWeb(options)).toThrow(TypeError);
   await connectWebFull(options).close();
 });

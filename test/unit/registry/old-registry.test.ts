@@ -69,7 +69,7 @@ describe.each<[string, Handler]>([
   test.each(Object.entries(operations))("fails %s before anything is written", async (_, operation) => {
     const { danube, calls, placement } = clientOf(lookup, { topicPartitions: () => ({ partitions: [] }) });
     placement.assigned = false;
-    const refusal = { code: "UNSUPPORTED", message: expect.stringContaining("upgrade to Danube 0.23") };
+    const refusal = { code: "UNSUPPORTED", message: expect.stringContaining("upgrade the broker to Danube 0.23") };
     await expect(operation(danube)).rejects.toMatchObject(refusal);
     const isRead = (method: string) => /^(getLatestSchema|getSchema|topicLookup|topicPartitions)$/.test(method);
     expect(calls.map(({ method }) => method).filter((method) => !isRead(method))).toEqual([]);

@@ -8,7 +8,7 @@ import type { Schemas } from "../../../src/registry/schemas.ts";
 import { text } from "../../../src/schema/primitives.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { rejection, trackPromise } from "../../support/outcomes.ts";
-import { type Handler, protocolOf, scriptedClient, scriptedCluster } from "../../support/scripted-cluster.ts";
+import { type Handler, scriptedClient, scriptedCluster } from "../../support/scripted-cluster.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -22,7 +22,6 @@ function setUp(handlers: Record<string, Handler> = {}, layout: TopicLayout = { k
   const closing = new AbortController();
   const schemas = createSchemas({
     cluster,
-    protocol: protocolOf(cluster),
     registry: createRegistryClient(cluster),
     options: { createTimeoutMs: 1_000 },
     closing: closing.signal,

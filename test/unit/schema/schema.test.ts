@@ -20,8 +20,6 @@ describe("custom schema validation", () => {
     ["schema.type", { type: "xml" }],
     ["schema.definition", { definition: "" }],
     ["schema.exact", { exact: "yes" }],
-    ["schema.beforeRegistry", { beforeRegistry: { type: "Bytes", encode } }],
-    ["schema.beforeRegistry.decode", { beforeRegistry: { type: "Int64", encode, decode: 1 } }],
     ["schema.decode", { decode: "utf-8" }],
     ["schema.prepare", { prepare: true }],
   ])("throws a TypeError that names %s for the invalid custom schema %o", async (name, invalid) => {

@@ -12,10 +12,6 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import * as current from "../../../gen/danube/danube_api_pb.ts";
 import * as currentWire from "../../../gen/danube/danube_api_wire.ts";
-import * as v4 from "../../../gen/danube_0_4/danube_api_pb.ts";
-import * as v4Wire from "../../../gen/danube_0_4/danube_api_wire.ts";
-import * as v5 from "../../../gen/danube_0_5/danube_api_pb.ts";
-import * as v5Wire from "../../../gen/danube_0_5/danube_api_wire.ts";
 import * as admin from "../../../gen/danube_admin/danube_admin_pb.ts";
 import * as adminWire from "../../../gen/danube_admin/danube_admin_wire.ts";
 import * as registry from "../../../gen/danube_schema/schema_registry_pb.ts";
@@ -31,8 +27,6 @@ import { check, uint64, unicode } from "../../support/property.ts";
 
 const files: [DescFile, Record<string, unknown>][] = [
   [current.file_danube_danube_api, currentWire],
-  [v4.file_danube_0_4_danube_api, v4Wire],
-  [v5.file_danube_0_5_danube_api, v5Wire],
   [admin.file_danube_admin_danube_admin, adminWire],
   [registry.file_danube_schema_schema_registry, registryWire],
 ];
