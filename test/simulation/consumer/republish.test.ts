@@ -38,20 +38,24 @@ async function crash(sim: Simulation) {
     }
   }
 
-  async function recreateIfSuspect(): Promise<void> {
-    await sim.sleep(15_000);
-    if (app.warnings().some(({ code }) => code === "SUBSCRIPTION_SUSPECT")) {
-      await orders.close();
-      // Like the CLI, another process: a deletion in the consumer's process would clear its handled IDs.
-      await sim.spawn().connectAdmin().subscriptions.unsubscribe(topic, subscription);
-      await subscribe();
-    }
-    await sim.sleep(30_000);
+  const reportedStart = () =>
+    Math.min(
+      ...app
+        .warnings()
+        .flatMap(({ message }) => /sent from (\S+Z)/.exec(message)?.[1] ?? [])
+        .map(Date.parse),
+    );
+
+  async function seek(): Promise<void> {
+    await sim.until(() => Number.isFinite(reportedStart()), 60_000);
+    await orders.close();
+    // Like the CLI, another process: a seek in the consumer's process would clear its handled IDs.
+    await sim.spawn().connectAdmin().subscriptions.seek(topic, subscription, new Date(reportedStart()));
+    await subscribe();
   }
 
   async function republish(): Promise<void> {
-    const starts = app.warnings().flatMap(({ message }) => /sent from (\S+Z)/.exec(message)?.[1] ?? []);
-    const from = Math.min(...starts.map(Date.parse));
+    const from = reportedStart();
     for (const { id } of outbox.filter(({ sentAt }) => sentAt >= from)) {
       await send(id, { deduplicationId: id });
       await sim.sleep(50);
@@ -67,16 +71,16 @@ async function crash(sim: Simulation) {
     lost: outbox.filter(({ id }) => !handled.includes(id)).length,
     repeated: handled.length - new Set(handled).size,
   });
-  return { publish, recreateIfSuspect, republish, outcome };
+  return { publish, seek, republish, outcome };
 }
 
 scenario.slow.each(["busy", "quiet"] as const)(
   "republishing to a %s topic handles every message once",
   async (sim, load) => {
-    const { publish, recreateIfSuspect, republish, outcome } = await crash(sim);
+    const { publish, seek, republish, outcome } = await crash(sim);
     expect(outcome().lost).toBeGreaterThan(0);
     const traffic = publish(load === "busy" ? 300 : 0, 200);
-    await recreateIfSuspect();
+    await seek();
     await Promise.all([republish(), traffic]);
     await sim.sleep(1_000);
     expect(outcome()).toEqual({ lost: 0, repeated: 0 });

@@ -80,15 +80,20 @@ scenario.each([
   { method: "close", afterMs: 40_000 },
   { method: "close", afterMs: 2_000 },
   { method: "stop", afterMs: 40_000 },
-] as const)("a key-shared consumer dead-letters its waiting messages: %j", async (sim, { method, afterMs }) => {
-  const { cluster, send, orders, letters } = await start(sim, "reliable", "key-shared");
-  cluster.fault({ ...forever, code: 14 });
-  await Promise.all(["a", "b", "c"].map((key) => send(key, { key })));
-  await sim.sleep(afterMs);
-  await orders[method]();
-  await sim.sleep(1_000);
-  expect(letters).toHaveLength(3);
-});
+] as const)(
+  "a key-shared consumer leaves its waiting messages to the next one: %j",
+  async (sim, { method, afterMs }) => {
+    const { cluster, send, orders, letters } = await start(sim, "reliable", "key-shared");
+    const end = cluster.fault({ ...forever, code: 14 });
+    await Promise.all(["a", "b", "c"].map((key) => send(key, { key })));
+    await sim.sleep(afterMs);
+    await orders[method]();
+    await sim.sleep(1_000);
+    end();
+    const next = await sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "key-shared" });
+    expect([(await next.run(() => {}, { forMs: 5_000 })).handled, letters]).toEqual([3, []]);
+  },
+);
 
 scenario.slow("the waiting messages of a non-reliable topic are limited to 64 MiB", async (sim) => {
   const { app, cluster, send, orders, handled } = await start(sim, "non-reliable");

@@ -3,7 +3,7 @@ import { denied, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
-// After a failover, a requester replaces its reply subscription.
+// After a failover, a requester replaces its reply subscription. Only the replacement calls TopicPartitions.
 
 const topic = "/default/prices";
 
@@ -35,7 +35,7 @@ scenario("replies are not skipped after a failover has left the cursor past the 
 
 scenario.slow("a requester recovers from an outage that outlasts createTimeoutMs", async (sim) => {
   const { cluster, danube, request } = await start(sim);
-  const endFault = cluster.fault({ rpc: "Subscribe", code: 14, message: "unavailable", times: 1_000 });
+  const endFault = cluster.fault({ rpc: "TopicPartitions", code: 14, message: "unavailable", times: 1_000 });
   await cluster.kill(1);
   await sim.sleep(200_000);
   expect(danube.health()).toMatchObject({ ready: false, live: true });
@@ -51,7 +51,7 @@ scenario.slow("a requester recovers from an outage that outlasts createTimeoutMs
 
 scenario("a requester recovers once the broker stops rejecting its new subscription", async (sim) => {
   const { cluster, request } = await start(sim);
-  const endFault = cluster.fault({ rpc: "Subscribe", ...denied });
+  const endFault = cluster.fault({ rpc: "TopicPartitions", ...denied });
   await cluster.kill(1);
   await sim.sleep(20_000);
   await expect(request("during")).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
