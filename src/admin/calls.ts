@@ -185,7 +185,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
 }
 
 function noAdminApiError(url: string, { cause }: DanubeError): DanubeError {
-  const message = `${url} does not serve the admin API; if the broker has a separate admin port, set "url" to it`;
+  const message = `${url} does not serve the admin API; set "url" to a broker of Danube 0.23 rather than a proxy`;
   return withDetails(new DanubeError("UNSUPPORTED", message, { cause }), { options: ["url"] });
 }
 

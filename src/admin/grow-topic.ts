@@ -47,7 +47,7 @@ export async function checkExtendable(
       checked.add(subscription);
       const request = { topic: name, subscription };
       if (!(await calls.call(TopicAdmin.method.getSubscriptionFailurePolicy, request, name)).failurePolicy) {
-        const problem = `${topic} was not grown, because subscription ${subscription}/… would miss the messages of the new partitions: ${truncation}`;
+        const problem = `${topic} was not grown, because the new partitions might lack the subscription that is listed as ${subscription}: ${truncation}`;
         const fix = `set "grow", and run \`${createCommand(topic)}\` for it before you publish`;
         throw withDetails(new DanubeError("UNSUPPORTED", `${problem}; ${fix}`), { options: ["grow"] });
       }

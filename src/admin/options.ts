@@ -13,7 +13,7 @@ export interface AdminOptions {
    * HTTPS if `tls` is set, and HTTP otherwise. To list several brokers of a cluster, separate the URLs with commas. The
    * client uses the first broker that responds.
    *
-   * If the brokers serve the admin API on a separate port, as with `--admin-listen`, specify that port.
+   * A broker's `--admin-listen` port works too, except for the operations that publish or subscribe.
    */
   url: string;
   /** TLS settings. See the `tls` option of `connect`. */

@@ -54,7 +54,7 @@ const help = `${cliName} COMMAND [OPTIONS]
 
 ${formatCommandList(commands)}
 
-Run \`${cliName} help COMMAND\` or \`${cliName} COMMAND --help\` for details on a command.
+Run \`${cliName} help COMMAND\` for details on a command.
 Run \`${cliName} --version\` to print the version.
 
 Exit codes: 0 success, 1 failure, 2 usage error, 130 interrupted.`;

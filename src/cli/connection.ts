@@ -67,12 +67,12 @@ export const connectionOptions: typeof seedOptions & typeof accessOptions & type
 
 export type ConnectionValues = Values<typeof connectionOptions>;
 
-/** The `--admin` option, for brokers that serve the admin API on a separate port. */
+/** The `--admin` option, for another way to the admin API, such as past a proxy that blocks it. */
 export const adminUrlOption = {
   admin: {
     type: "string",
     value: "URL",
-    help: "admin API URL, for brokers with a separate admin port (default: --broker, or else $DANUBE_ADMIN_URL or $DANUBE_URL)",
+    help: "admin API URL, such as an --admin-listen port (default: --broker, or else $DANUBE_ADMIN_URL or $DANUBE_URL)",
   },
 } as const;
 

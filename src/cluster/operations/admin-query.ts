@@ -48,12 +48,12 @@ export function createFeatureClassifier({
     }
     const access =
       detailsOf(reason).httpStatus === 403 ? `a proxy that allows ${call}` : `the permission ${permission} on ${topic}`;
-    const message = `${name} requires ${code === "UNSUPPORTED" ? "the admin API on the client port" : access}; ${alternative}`;
+    const message = `${name} requires ${code === "UNSUPPORTED" ? "the admin API, which this address does not serve" : access}; ${alternative}`;
     return { ...classification, error: withDetails(new DanubeError(code, message, { cause }), details) };
   };
 }
 
-/** Whether `queryOwner` failed because the client port does not serve the admin API, or a permission is missing. */
+/** Whether `queryOwner` failed because a proxy blocks the admin API, or the client lacks the permission. */
 export function isUnavailableFeature(error: unknown): boolean {
   const codes = ["UNSUPPORTED", "PERMISSION_DENIED", "UNAUTHENTICATED"];
   return isDanubeError(error) && codes.includes(error.code) && !error.retryable;

@@ -23,7 +23,7 @@ scenario("topics.create adds no partition that a subscription would lack", async
   await danube.subscribe({ topic, subscription: "team/audit", partitions: [1] });
   await expect(grow(4)).rejects.toMatchObject({
     code: "UNSUPPORTED",
-    message: expect.stringMatching(/team\/….*"grow"/),
+    message: expect.stringMatching(/listed as team: .*"grow"/),
   });
   expect(await grow(2)).toBe(false);
 });
