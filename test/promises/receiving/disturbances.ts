@@ -129,8 +129,12 @@ export const disturbances: Readonly<Record<string, Disturbance>> = {
   "standby under traffic": {
     abandonsMessages: true,
     appliesTo: hasStandby,
-    // Long enough for the standby's first probe.
-    run: (trial) => Promise.all([trial.publish(200, 45), trial.startReplica()]),
+    async run(trial) {
+      // The broker drops the non-reliable messages that arrive between the new replica's Subscribe and its stream.
+      await trial.startReplica();
+      // Long enough for the standby's first probe.
+      await trial.publish(200, 45);
+    },
   },
 
   "connection reset": {
