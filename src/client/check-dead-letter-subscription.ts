@@ -5,17 +5,18 @@ import { brokerTopicNames, partitionCount } from "../cluster/topics/partition-la
 import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import { DanubeError } from "../errors.ts";
 import { withDetails } from "../lib/error-details.ts";
+import { hasSubscription } from "../provisioning/has-subscription.ts";
 import type { Danube } from "./danube.ts";
 import { internalsOf } from "./internals.ts";
 
 /** Rejects if `topic` exists, but lacks the subscription that retains dead letters. Subscribing would create it. */
 export async function checkDeadLetterSubscription(danube: Danube, topic: string, signal?: AbortSignal): Promise<void> {
-  const { currentScope, hasSubscription, options } = internalsOf(danube);
+  const { currentScope, options } = internalsOf(danube);
   const { cluster, closing } = currentScope();
   const { brokers, ownership, attemptTimeoutMs: timeoutMs } = cluster;
 
   async function isFound(name: string, signal: AbortSignal): Promise<boolean> {
-    if (await hasSubscription(name, deadLetterSubscription, signal)) {
+    if (await hasSubscription(cluster, name, deadLetterSubscription, signal)) {
       return true;
     }
     // After a move, only the list shows a subscription that has never acknowledged a message.

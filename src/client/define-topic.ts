@@ -59,6 +59,8 @@ export interface TopicConsumerOptions<T = Uint8Array> {
   readonly subscription: string;
   /** The subscription type. */
   readonly type?: SubscriptionType | undefined;
+  /** Where the subscription starts if it is new. */
+  readonly from?: ProducerSubscription["from"];
   /** The topic's schema. */
   readonly schema?: PayloadDecoder<T> | undefined;
   /** The dead-letter topic. */
@@ -97,9 +99,15 @@ export function defineTopic<In = Payload, Out = Uint8Array, Name extends string 
 
   // A non-reliable topic stores nothing for a subscription, so there is nothing to create in advance.
   const settings = { dispatch, partitions, subscriptions: create && dispatch === "reliable" ? listed : undefined };
-  const consumers = (subscriptions ?? []).map(({ name, type, deadLetter: deadLetterName }, i) => {
+  const consumers = (subscriptions ?? []).map(({ name, type, from, deadLetter: deadLetterName }, i) => {
+    if (from === "beginning" && dispatch !== "reliable") {
+      throw optionError(
+        `subscriptions[${i}].from`,
+        "requires reliable dispatch, because non-reliable topics do not store messages",
+      );
+    }
     const deadLetter = resolveDeadLetter(`subscriptions[${i}].deadLetter`, deadLetterName, topic);
-    return [name, { topic, subscription: name, type, schema, deadLetter, create: create ? settings : undefined }];
+    return [name, { topic, subscription: name, type, from, schema, deadLetter, create: create ? settings : undefined }];
   });
   return {
     producer: { topic, schema: schema ?? (defaultSchema as never), ...settings, create: create && undefined },
@@ -112,7 +120,7 @@ function withoutDeadLetter(entry: TopicSubscription, i: number): ProducerSubscri
   if (typeof entry !== "object") {
     return entry;
   }
-  checkOptions(`"subscriptions[${i}]"`, entry, ["name", "type", "deadLetter"]);
+  checkOptions(`"subscriptions[${i}]"`, entry, ["name", "type", "from", "deadLetter"]);
   const { deadLetter: _, ...subscription } = entry;
   return subscription;
 }

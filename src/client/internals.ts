@@ -19,15 +19,13 @@ export interface ClientInternals {
   findScope(): ClientScope | undefined;
   /** Creates the producer behind a lazy producer, in the caller's scope. */
   createForLazyProducer<T>(options: ProducerOptions<T>): Promise<InternalProducer<T>>;
-  /** Whether a subscription of a topic or partition would receive a message that is sent now. */
-  hasSubscription(topic: string, subscription: string, signal: AbortSignal): Promise<boolean>;
 }
 
 /** Returns the client for the application: with its internals, and wrapped by its telemetry. */
 export function exposeClient(
   danube: Danube,
-  { build, options, state, telemetry }: ClientSetup,
-  methods: Omit<ClientInternals, "options" | "warn" | "hasSubscription">,
+  { options, state, telemetry }: ClientSetup,
+  methods: Omit<ClientInternals, "options" | "warn">,
 ): Danube {
   // Logging a client prints its internals, and the other options include its secrets.
   const { createTimeoutMs, sendTimeoutMs, maxMessageBytes } = options;
@@ -36,8 +34,6 @@ export function exposeClient(
     ...methods,
     options: limits,
     warn: state.events.warn,
-    hasSubscription: (topic, name, signal) =>
-      build.hasSubscription(methods.currentScope().cluster, topic, name, createTimeoutMs, signal),
   };
   const client = { ...danube, [internalsKey]: internals };
   const exposed = telemetry ? telemetry.instrument(client) : client;

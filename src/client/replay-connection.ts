@@ -2,13 +2,14 @@ import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { createPassThroughCodec } from "../consumer/dead-letters/letter-topic.ts";
 import { memoize } from "../lib/memoize.ts";
 import type { Producer } from "../producer/types.ts";
+import { hasSubscription } from "../provisioning/has-subscription.ts";
 import type { ReplayConnection } from "../replay/republisher.ts";
 import type { Danube } from "./danube.ts";
 import { internalsOf } from "./internals.ts";
 
 /** Connects one `replayDeadLetters` call through the client's producers. It sends one message at a time. */
 export function createReplayConnection(danube: Danube): ReplayConnection & { close(): Promise<unknown> } {
-  const { currentScope, hasSubscription, options: defaults, warn } = internalsOf(danube);
+  const { currentScope, options: defaults, warn } = internalsOf(danube);
   const { cluster, closing } = currentScope();
   const limits = { timeoutMs: defaults.createTimeoutMs, closing };
   const producers: Producer<Uint8Array>[] = [];
@@ -26,7 +27,7 @@ export function createReplayConnection(danube: Danube): ReplayConnection & { clo
     describe: (topic) => producerFor(topic, undefined, undefined),
     hasSubscription: (topic, subscription) =>
       runWithTimeout(cluster, { ...limits, name: `find subscription ${subscription} of ${topic}` }, (signal) =>
-        hasSubscription(topic, subscription, signal),
+        hasSubscription(cluster, topic, subscription, signal),
       ),
     async send({ topic, partition = 0, id, key, bytes, attributes, schema }) {
       const { send } = await producerFor(topic, schema?.schemaId, schema?.version);

@@ -7,18 +7,16 @@ import { partitionCount, type TopicLayout } from "../cluster/topics/partition-la
 import { DanubeError } from "../errors.ts";
 import { LazyAbortController, onAbort } from "../lib/abort.ts";
 import { withDetails } from "../lib/error-details.ts";
-import type { KeyedLock } from "../lib/keyed-lock.ts";
 import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
-import type { ProducerOptions } from "../producer/options.ts";
-import { createWithIntent } from "../producer/setup/intents.ts";
 import { prefetchOwners } from "../producer/setup/prefetch.ts";
+import { ensureTopic } from "../provisioning/ensure-topic.ts";
 import type { AckTimeouts } from "./ack-timeouts.ts";
 import { deadLetterSubscription } from "./dead-letters/letter-topic.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { Outage } from "./outage.ts";
-import type { PartitionConsumer } from "./partition/interfaces.ts";
-import { setStartPosition, startAtBeginning } from "./provisioning/start-position.ts";
+import type { PartitionConsumer, PartitionOptions } from "./partition/interfaces.ts";
+import { explainStartError, setStartPosition } from "./provisioning/start-position.ts";
 import type { TemporarySubscription } from "./provisioning/temporary-subscription.ts";
 
 /** How often a subscription checks whether its missing topic exists. */
@@ -30,23 +28,14 @@ const partitionsPollMs = 60_000;
  * not know its topics yet.
  */
 const confirmMissingAfterMs = 1_000;
-/**
- * The fraction of the timeout allowed for topic creation. The value is below 1 so that the caller receives the creation
- * error instead of a generic timeout.
- */
-const createTimeoutFraction = 0.95;
-/**
- * Maximum number of concurrent topic creations. With 1,000 concurrent creations, a three-broker cluster leaves some
- * topics unassigned.
- */
-const maxConcurrentCreations = 20;
-let creationCount = 0;
+/** How long a topic counts as new after it was found missing. Every partition has subscribed by then. */
+const newTopicMs = 60_000;
 
 type CreateOptions = NonNullable<ResolvedSubscribeOptions["create"]>;
 
 /** The consumers' view of the subscription. */
 interface PartitionSetHost {
-  readonly context: { cluster: Cluster; createTopic(options: ProducerOptions): Promise<void>; lock: KeyedLock };
+  readonly context: { cluster: Cluster };
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
   readonly ackTimeouts: AckTimeouts | undefined;
@@ -66,6 +55,8 @@ export class PartitionSet {
   #partitionCount = 0;
   /** The added partitions that could not be opened so far, by name. */
   #openFailures: Map<string, Outage> | undefined;
+  /** When the topic, or one of its partitions, was last found missing, on the monotonic clock. */
+  #missingAt = Number.NEGATIVE_INFINITY;
   /** Aborted when this subscription has recreated its topic. */
   #recreation: AbortController | undefined;
 
@@ -90,6 +81,7 @@ export class PartitionSet {
     if (hasNewPartition(cluster, topic, count) || (count > 0 && count < (create?.partitions ?? 0))) {
       const latest = await findLayout(cluster, topic, signal);
       if (partitionCount(latest) > count) {
+        this.#missingAt = now();
         await openAll(latest);
       }
     }
@@ -114,7 +106,19 @@ export class PartitionSet {
     }
   }
 
-  /** Ends early once the topic is recreated, because it retains no messages until the consumers are back. */
+  /**
+   * Where the subscription starts if a partition lacks it. All messages of a topic or partition that has just appeared
+   * were sent after the call to `subscribe`.
+   */
+  initialPosition(partition: number | undefined): ReturnType<NonNullable<PartitionOptions["initialPosition"]>> {
+    const isAdding = this.#consumers.some((entry) => entry.isAdding && entry.partition === partition);
+    if (this.#host.options.from === "beginning" && !isAdding) {
+      return "earliest";
+    }
+    return isAdding || now() - this.#missingAt < newTopicMs ? "earliest-if-reliable" : "latest";
+  }
+
+  /** Ends early once the topic is recreated, because a non-reliable one drops messages until the consumers are back. */
   readonly backOff = async (ms: number, signal?: AbortSignal): Promise<void> => {
     this.#recreation ??= new AbortController();
     const ended = new AbortController();
@@ -162,22 +166,19 @@ export class PartitionSet {
     await temporary?.claim(topic, signal);
     await setStartPosition(context.cluster, options, topic, signal);
     await ackTimeouts?.load(topic, signal);
-    await consumer.open(signal);
+    await consumer.open(signal).catch((error) => Promise.reject(explainStartError(options, error)));
   }
 
   async #openAdded(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
-    const { context, options, temporary, ackTimeouts } = this.#host;
+    const { temporary, ackTimeouts } = this.#host;
     const { topic } = consumer.status();
-    const onFailure = (error: DanubeError) => {
-      this.#openFailures ??= new Map();
-      this.#openFailures.set(topic, { since: this.#openFailures.get(topic)?.since ?? now(), error });
-    };
     try {
-      await startAtBeginning(context.cluster, options.subscription, topic, signal, onFailure);
       await ackTimeouts?.load(topic, signal);
       await consumer.open(signal);
     } catch (error) {
-      onFailure(error as DanubeError);
+      this.#openFailures ??= new Map();
+      const since = this.#openFailures.get(topic)?.since ?? now();
+      this.#openFailures.set(topic, { since, error: error as DanubeError });
       throw error;
     }
     this.#openFailures?.delete(topic);
@@ -203,7 +204,7 @@ export class PartitionSet {
 
   /** Resolves with the topic's partition layout once the topic exists. */
   async #waitForTopic(signal: AbortSignal): Promise<TopicLayout> {
-    const { cluster, createTopic } = this.#host.context;
+    const { cluster } = this.#host.context;
     const { topic, subscription, create, createTimeoutMs } = this.#host.options;
     // A replay has no "create" option, and a new dead-letter topic would have nothing to replay.
     const hint =
@@ -232,17 +233,14 @@ export class PartitionSet {
       if (layout.kind !== "none") {
         return layout;
       }
+      this.#missingAt = now();
       missingSince ??= now();
       const isConfirmedMissing = now() - missingSince >= confirmMissingAfterMs;
       if (create && (isOpening || (isConfirmedMissing && this.#isBrokerLost))) {
         if (!isOpening) {
           warn("and its messages were lost in a broker restart; recreating the topic");
         }
-        const { intent, ...wanted } = { ...(isOpening ? create : this.#asLastSeen(create)), topic };
-        const options = { ...wanted, signal, createTimeoutMs: Math.ceil(createTimeoutFraction * createTimeoutMs) };
-        await this.#limitCreations(signal, () =>
-          intent ? createWithIntent(cluster, { ...wanted, intent }, signal) : createTopic(options),
-        );
+        await this.#createTopic(isOpening ? create : this.#asLastSeen(create), signal);
         this.#recreation?.abort();
         this.#recreation = undefined;
         missingSince = undefined;
@@ -268,9 +266,11 @@ export class PartitionSet {
     return mustBeReliable ? { dispatch: "reliable", partitions } : { ...create, partitions };
   }
 
-  /** Runs a creation when it is its turn. */
-  #limitCreations(signal: AbortSignal, create: () => Promise<void>): Promise<void> {
-    return this.#host.context.lock(`create ${creationCount++ % maxConcurrentCreations}`, signal, create);
+  async #createTopic(create: CreateOptions, signal: AbortSignal): Promise<void> {
+    const { topic, subscription, partitions } = this.#host.options;
+    // A consumer that reads every partition creates its own subscription.
+    const subscriptions = create.subscriptions?.filter(({ name }) => name !== subscription || partitions !== undefined);
+    await ensureTopic(this.#host.context.cluster, { ...create, topic, subscriptions }, signal);
   }
 
   /** Creates and returns a consumer for each selected partition that does not have one yet. */

@@ -16,12 +16,10 @@ export class ProducerPool<P> {
   /** Ordered from least to most recently used. */
   readonly #entries = new Map<string, Entry<P>>();
   readonly #staleCodes: readonly DanubeError["code"][];
-  readonly #onStale: (() => void) | undefined;
 
   /** @param staleCodes The errors of a producer whose topic may have been recreated with other partitions. */
-  constructor(staleCodes: readonly DanubeError["code"][], onStale?: () => void) {
+  constructor(staleCodes: readonly DanubeError["code"][]) {
     this.#staleCodes = staleCodes;
-    this.#onStale = onStale;
   }
 
   /** Calls `send` with the producer for `key`, and again with a new one if a cached producer was stale. */
@@ -43,7 +41,6 @@ export class ProducerPool<P> {
         throw error;
       }
       if (this.#entries.get(key) === entry) {
-        this.#onStale?.();
         void this.#evict(key, entry);
       }
       return await this.use(key, create, signal, send);

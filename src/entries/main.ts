@@ -12,6 +12,7 @@ import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
 import { isWorkerd } from "../lib/runtime-version.ts";
+import { watchUnsubscribedTopics } from "../provisioning/unsubscribed-topics.ts";
 import { nodeTransports } from "../transport/tables/node.ts";
 
 export * from "./public.ts";
@@ -31,6 +32,6 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: (ConnectOptions & TelemetryOptions) | string | readonly string[]): Danube {
-  const build = fullBuild(nodeTransports, { warnsOfUnsubscribedTopics: !isWorkerd });
+  const build = { ...fullBuild(nodeTransports), ...(!isWorkerd && { watchUnsubscribedTopics }) };
   return connectOnHost(options, build);
 }

@@ -5,14 +5,18 @@ import {
   ConsumerRequest_SubscriptionType as WireType,
 } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { retryOnOwner } from "../cluster/operations/owner-retry.ts";
 import type { Owner } from "../cluster/routing/ownership.ts";
-import { unlessAborted } from "../lib/abort.ts";
+import { topicNotFound } from "../errors.ts";
 import { randomUuid } from "../lib/random-uuid.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { type SubscriptionType, wireTypes } from "../wire/subscription-type.ts";
 import { isSubscriptionLoaded } from "./loaded-subscription.ts";
+import { runAlone } from "./run-alone.ts";
 import { classifyConsumerError } from "./subscribe-errors.ts";
+
+const maxCloseRetries = 2;
 
 /** A subscription that a topic is to have. */
 export interface SubscriptionSpec {
@@ -24,8 +28,9 @@ export interface SubscriptionSpec {
 }
 
 /**
- * Creates a subscription in one existing topic or partition, unless it has it. Needs only `Consume`. Retries until
- * `signal` aborts, and rejects with `DanubeError`.
+ * Creates a subscription in one existing topic or partition, unless it has it. Needs only `Consume`. Resolves with
+ * `false` if the owner had it loaded, and with `true` if it has been created or loaded. Retries until `signal` aborts,
+ * and rejects with `DanubeError`.
  *
  * Only Subscribe creates a subscription, so a temporary consumer subscribes and closes without opening a stream. It
  * has a name of its own, and therefore never shares its ID with another consumer. It stays away from a loaded
@@ -36,20 +41,27 @@ export function ensureSubscription(
   topic: string,
   { name: subscription, type = "shared", from = "next" }: SubscriptionSpec,
   signal: AbortSignal,
-): Promise<void> {
-  const { brokers, topicCreations, attemptTimeoutMs: timeoutMs } = cluster;
+): Promise<boolean> {
+  const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
   const consumerName = `danube-js-${randomUuid()}`;
   const initialPosition = from === "beginning" ? InitialPosition.Earliest : InitialPosition.Latest;
   const classify = (reason: unknown) => classifyConsumerError("Subscribe", reason, topic);
   /** Set once the consumer may exist. A retry then has to subscribe again, because that returns its ID. */
   let subscriptionType: WireType | undefined;
+  let closeFailures = 0;
 
-  /** Resolves with `false` if a proxy refuses the call. */
-  function close({ target }: Owner, consumerId: bigint, limit?: AbortSignal): Promise<boolean> {
-    return brokers.unary(target, closeConsumer, { consumerId }, { timeoutMs, signal: limit }).then(
-      () => true,
-      (reason) => (classify(reason).action === "fail" && !limit?.aborted ? false : Promise.reject(reason)),
-    );
+  /** Resolves with `false` if a proxy refuses the call, or does not pass it on. */
+  async function close({ target }: Owner, consumerId: bigint): Promise<boolean> {
+    const limits = { timeoutMs: Math.min(timeoutMs, optionalTimeoutMs()), isOptional: true };
+    try {
+      await brokers.unary(target, closeConsumer, { consumerId }, limits);
+      return true;
+    } catch (reason) {
+      if (classify(reason).action !== "fail" && ++closeFailures <= maxCloseRetries) {
+        throw reason;
+      }
+      return false;
+    }
   }
 
   /**
@@ -58,7 +70,7 @@ export function ensureSubscription(
    */
   async function chooseType(owner: Owner): Promise<WireType> {
     const isExclusive = wireTypes[type] === WireType.Exclusive;
-    return isExclusive && !(await close(owner, 0n, signal)) ? WireType.Failover : wireTypes[type];
+    return isExclusive && !(await close(owner, 0n)) ? WireType.Failover : wireTypes[type];
   }
 
   /** Ignores `signal`, so that an abort cannot leave the consumer behind. */
@@ -75,39 +87,29 @@ export function ensureSubscription(
     }
   }
 
-  /** Resolves with `false` if it had to wait for another Subscribe, which has probably loaded the subscription. */
-  function tryCreate(owner: Owner): Promise<boolean> {
-    let hasWaited = false;
-    const result = topicCreations.lock(`${topic} ${subscription}`, signal, async () => {
-      if (hasWaited) {
-        return false;
-      }
-      subscriptionType ??= await chooseType(owner);
-      signal.throwIfAborted();
-      await subscribeAndClose(owner, subscriptionType);
-      return true;
-    });
-    hasWaited = true;
-    brokers.keepOpenUntil(result);
-    return unlessAborted(result, signal);
+  async function create(owner: Owner): Promise<void> {
+    subscriptionType ??= await chooseType(owner);
+    signal.throwIfAborted();
+    await subscribeAndClose(owner, subscriptionType);
   }
 
-  async function call(owner: Owner): Promise<void> {
+  async function call(owner: Owner): Promise<boolean> {
     if (!owner.assigned) {
-      throw new CallFailure("refused", `no broker currently serves ${topic}`);
+      const { kind } = await cluster.queryLayout(topic, signal);
+      throw kind === "none" ? topicNotFound(topic) : new CallFailure("refused", `no broker currently serves ${topic}`);
     }
-    const exists = async () =>
-      subscriptionType === undefined && (await isSubscriptionLoaded(cluster, owner, subscription, signal));
-    let isDone = false;
-    while (!isDone) {
-      signal.throwIfAborted();
-      isDone = (await exists()) || (await tryCreate(owner));
+    while (subscriptionType !== undefined || !(await isSubscriptionLoaded(cluster, owner, subscription, signal))) {
+      if (await runAlone(cluster, `${topic} ${subscription}`, signal, () => create(owner))) {
+        return true;
+      }
     }
+    return false;
   }
 
   return retryOnOwner(cluster, {
     topic,
     signal,
+    needsLookup: true,
     call,
     classify: (reason, owner) => (owner ? classify(reason) : classifyConsumerError("TopicLookup", reason, topic)),
   });

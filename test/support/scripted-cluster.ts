@@ -64,7 +64,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
     queryLayout: async () => ({ kind: "none" }),
-    topicCreations: createTopicCreations(),
+    topicCreations: createTopicCreations(new Map()),
     brokers,
     events: log,
     retries: new RetryWatches(),

@@ -5,7 +5,6 @@ import { internalsOf } from "../../client/internals.ts";
 import { runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
 import { DanubeError } from "../../errors.ts";
 import { ensureSubscription, type SubscriptionSpec } from "../../provisioning/ensure-subscription.ts";
-import { isSubscriptionLoaded } from "../../provisioning/loaded-subscription.ts";
 
 /** Creates a subscription in each partition of a reliable topic that lacks it. Resolves with `false` if none does. */
 export async function createSubscription(
@@ -24,18 +23,7 @@ export async function createSubscription(
 
   async function createIn(name: string, signal: AbortSignal): Promise<boolean> {
     // After a restart or a move, the first consumer sets the type anew, so an existing subscription must get none.
-    if (await isEstablished(name, subscription.name)) {
-      return false;
-    }
-    // This decides only the result. The creation retries or reports a failure.
-    const isLoaded = await cluster.ownership
-      .owner(name, signal)
-      .then((owner) => isSubscriptionLoaded(cluster, owner, subscription.name, signal))
-      .catch(() => false);
-    if (!isLoaded) {
-      await ensureSubscription(cluster, name, subscription, signal);
-    }
-    return !isLoaded;
+    return !(await isEstablished(name, subscription.name)) && ensureSubscription(cluster, name, subscription, signal);
   }
 
   const limits = { name: `creating ${subscription.name} on ${topic}`, timeoutMs: options.createTimeoutMs, closing };

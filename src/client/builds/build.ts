@@ -1,6 +1,6 @@
-import type { hasSubscription } from "../../consumer/provisioning/subscription-presence.ts";
 import type { Consumers, ConsumersOptions } from "../../consumer/subscribe.ts";
 import type { ClientContext } from "../../context.ts";
+import type { watchUnsubscribedTopics } from "../../provisioning/unsubscribed-topics.ts";
 import type { createSchemas } from "../../registry/create-schemas.ts";
 import type { cancel } from "../../requester/cancel.ts";
 import type { createRequesters } from "../../requester/create-requester.ts";
@@ -17,6 +17,7 @@ export interface Build {
   readonly createConsumers: (context: ClientContext, options: ConsumersOptions) => Consumers;
   readonly createRequesters: typeof createRequesters;
   readonly createHealth: typeof createHealth;
-  readonly hasSubscription: typeof hasSubscription;
+  /** Only the entry point for Node, Deno and Bun includes it. */
+  readonly watchUnsubscribedTopics?: typeof watchUnsubscribedTopics | undefined;
   readonly cancel: typeof cancel;
 }

@@ -35,7 +35,6 @@ export function publishOnlyBuild(transports: TransportTable, fullEntry: string):
       close: () => undefined,
     }),
     createHealth: ({ ready }) => ({ ready, health: () => unsupported("health") }),
-    hasSubscription: async () => unsupported("subscribe"),
     cancel: async () => unsupported("cancel"),
   };
 }

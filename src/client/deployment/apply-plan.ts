@@ -2,8 +2,11 @@ import type { Admin, FailurePolicy, TopicGrowth } from "../../admin/admin.ts";
 import { describeCopyFailures } from "../../admin/grow-topic.ts";
 import { resolvePolicy } from "../../admin/subscriptions.ts";
 import { namespaceOf } from "../../cluster/names/topic-name.ts";
-import { DanubeError } from "../../errors.ts";
-import { ignoreCodes } from "../../registry/errors.ts";
+import { runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
+import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
+import { DanubeError, topicNotFound } from "../../errors.ts";
+import { ensureSubscriptions } from "../../provisioning/ensure-subscriptions.ts";
+import { internalsOf } from "../internals.ts";
 import type { DeploymentClients, DesiredTopic, Inspection } from "./inspect-topic.ts";
 
 /** With the brokers' own policy, a subscription stalls when a message is delivered six times. */
@@ -33,13 +36,9 @@ export async function applyPlan(clients: DeploymentClients, inspection: Inspecti
     changes.push(existing ? `grew ${topic} to ${partitions} partitions` : `created ${topic}`);
   }
   await setMissingPolicies(admin, { ...plan, subscriptions });
-  await createSubscriptions(clients, { ...plan, subscriptions });
+  await createSubscriptions(clients, { ...inspection, plan: { ...plan, subscriptions } });
   const isBound = await bindSubject(clients, plan);
 
-  const missing = await findMissing();
-  if (missing.length > 0) {
-    throw new DanubeError("UNAVAILABLE", `could not create subscription ${missing.join(", ")} of ${topic}; try again`);
-  }
   checkGrowth(growth, plan);
   changes.push(...added.map((name) => `created subscription ${name} of ${topic}`));
   if (existing && isBound) {
@@ -48,7 +47,7 @@ export async function applyPlan(clients: DeploymentClients, inspection: Inspecti
   return changes;
 }
 
-/** Brokers read a policy only when they create or load the subscription. Added partitions get that of the first. */
+/** Added partitions get that of the first. */
 async function setMissingPolicies(admin: Admin, { topic, subscriptions }: DesiredTopic): Promise<void> {
   const { failurePolicy, setFailurePolicy } = admin.subscriptions;
   const { partitions } = await admin.topics.describe(topic);
@@ -62,7 +61,7 @@ async function setMissingPolicies(admin: Admin, { topic, subscriptions }: Desire
   }
 
   for (const { name } of subscriptions) {
-    await setWhereMissing(name).catch(ignoreCodes("UNSUPPORTED"));
+    await setWhereMissing(name);
   }
 }
 
@@ -83,14 +82,20 @@ async function bindSubject(
   return true;
 }
 
-/** A producer creates the missing subscriptions without disturbing running consumers. It also checks the subject. */
-async function createSubscriptions({ danube, admin }: DeploymentClients, plan: DesiredTopic): Promise<void> {
-  const { topic, dispatch } = plan;
-  // This producer sends nothing, so it also accepts a schema that only consumers can use.
-  const schema = plan.schema && { ...plan.schema, encode: () => new Uint8Array() };
-  const subscriptions = plan.subscriptions.length > 0 ? plan.subscriptions : undefined;
-  const producer = await danube.createProducer<never>({ topic, schema, dispatch, subscriptions, admin, create: false });
-  await producer.close();
+/** The subscriptions of a partition that has just been created start at its first message. */
+async function createSubscriptions({ danube }: DeploymentClients, { plan, existing }: Inspection): Promise<void> {
+  const { currentScope, options } = internalsOf(danube);
+  const { cluster, closing } = currentScope();
+  const { topic, subscriptions, partitions = 0 } = plan;
+  const names = brokerTopicNames(topic, Math.max(partitions, existing?.partitions ?? 0));
+  const old = new Set(existing ? brokerTopicNames(topic, existing.partitions) : []);
+  const limits = { name: `creating the subscriptions of ${topic}`, timeoutMs: options.createTimeoutMs, closing };
+  const exists = await runWithTimeout(cluster, limits, (signal) =>
+    ensureSubscriptions(cluster, names, subscriptions, { isNew: (name) => !old.has(name), signal }),
+  );
+  if (!exists) {
+    throw topicNotFound(topic);
+  }
 }
 
 /** Rejects if the new partitions may lack an unlisted subscription. The listed ones have been created since. */

@@ -29,8 +29,7 @@ export interface Deployment {
  * - `DISPATCH_MISMATCH` if the topic has another dispatch mode, or a dead-letter topic is non-reliable.
  * - `SCHEMA_MISMATCH` if the topic uses another subject.
  * - `SCHEMA_INCOMPATIBLE` if the schema breaks its subject's compatibility, as in `registerSchema`.
- * - `TOPIC_CONFLICT` if the topic exists without partitions, or if new partitions would lack a subscription that the
- *   definition does not list.
+ * - `TOPIC_CONFLICT` if the topic exists without partitions.
  *
  * @example
  * ```ts
@@ -69,7 +68,7 @@ function plansOf(definition: TopicDefinition<never, unknown>): { main: DesiredTo
   }
   const { topic, schema, partitions, dispatch } = definition.producer;
   const consumers = Object.values(definition.consumers) as TopicConsumerOptions<unknown>[];
-  const subscriptions = consumers.map(({ subscription, type }) => ({ name: subscription, type }));
+  const subscriptions = consumers.map(({ subscription, type, from }) => ({ name: subscription, type, from }));
   const deadLetterTopics = new Set(consumers.flatMap(({ deadLetter }) => deadLetter ?? []));
   return {
     main: { topic, schema, partitions, dispatch, subscriptions },

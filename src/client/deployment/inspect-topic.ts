@@ -54,11 +54,6 @@ export async function inspectTopic({ danube, admin }: DeploymentClients, plan: D
 
   const isListed = (name: string) => subscriptions.some((listed) => listed.name === name);
   const unlisted = description.subscriptions.filter((name) => !isListed(name));
-  if (partitions < planned && dispatch === "reliable" && unlisted.length > 0 && !(await canExtend(admin, topic))) {
-    const problem = `cannot add partitions to ${topic}, because ${unlisted.join(", ")} would miss their messages`;
-    throw new DanubeError("TOPIC_CONFLICT", `${problem}; list each subscription in the definition, or delete it`);
-  }
-
   const differences = unlisted.map((name) => `${topic} has the unlisted subscription ${name}`);
   if (partitions > planned) {
     differences.push(`${topic} has ${partitions} partitions, and the definition ${planned || "none"}`);
@@ -68,9 +63,4 @@ export async function inspectTopic({ danube, admin }: DeploymentClients, plan: D
 
 function countPartitions({ topic, partitions }: TopicDescription): number {
   return partitions[0]?.topic === topic ? 0 : partitions.length;
-}
-
-/** Extending a subscription of an unknown type needs a seek. It came in Danube 0.17, as did this read-only call. */
-async function canExtend(admin: Admin, topic: string): Promise<boolean> {
-  return (await admin.topics.timeRange(topic).catch(ignoreCodes("UNSUPPORTED"))) !== undefined;
 }

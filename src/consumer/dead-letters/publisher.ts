@@ -1,19 +1,17 @@
-import type { Cluster } from "../../cluster/cluster.ts";
 import { closedError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import { LazyAbortController } from "../../lib/abort.ts";
 import { delay } from "../../lib/timers.ts";
 import { briefErrorText } from "../../lib/user-callbacks.ts";
 import type { Producers } from "../../producer/create-producer.ts";
+import type { ProducerSubscription } from "../../producer/options.ts";
 import type { Producer } from "../../producer/types.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type Delivery, publicId } from "../delivery.ts";
 import type { Message } from "../message.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import { ProducerPool } from "../producer-pool.ts";
-import { waitForResets } from "../provisioning/create-subscription.ts";
-import { ignoreExclusiveConflict } from "../provisioning/subscription-setup.ts";
-import type { Subscribe } from "../subscription.ts";
+import { nonReliableDeadLetterError } from "../provisioning/reliable-topics.ts";
 import { deadLetterAttributes } from "./attributes.ts";
 import { createPassThroughCodec, deadLetterSubscription } from "./letter-topic.ts";
 
@@ -24,15 +22,11 @@ export interface DeadLetterPublisher<T> {
   close?(): Promise<void>;
 }
 
-/**
- * The name of the consumer that creates the dead-letter subscription. The name is constant because brokers never remove
- * consumer names.
- */
-const consumerName = "danube-js";
+const producerName = `danube-js-${deadLetterSubscription}`;
 const reportIntervalMs = 60_000;
 
 export function createDeadLetterPublisher<T>(
-  client: { readonly producers: Producers; readonly subscribe: Subscribe; readonly cluster: Cluster },
+  client: { readonly producers: Producers },
   events: EventLog,
   { topic: sourceTopic, subscription, deadLetter, temporary }: ResolvedSubscribeOptions,
 ): DeadLetterPublisher<T> | undefined {
@@ -40,55 +34,31 @@ export function createDeadLetterPublisher<T>(
     return deadLetter && { publish: (message, _, error) => deadLetter(message, error) };
   }
   const topic = deadLetter;
-  let prepared: Promise<void> | undefined;
-  // A recreated topic may also lack its subscription.
-  const producers = new ProducerPool<Uint8Array>(["TOPIC_CONFLICT"], () => (prepared = undefined));
+  const producers = new ProducerPool<Uint8Array>(["TOPIC_CONFLICT"]);
   const closing = new LazyAbortController();
   let total = 0;
   let reportedCount = 1;
   let latestReason = "";
   let cancelReportTimer: (() => void) | undefined;
 
-  function createSubscription(signal: AbortSignal): Promise<void> {
-    return client
-      .subscribe({
-        topic,
-        subscription: deadLetterSubscription,
-        name: consumerName,
-        create: { dispatch: "reliable" },
-        signal,
-      })
-      .then(
-        (consumer) => consumer.close().then(() => waitForResets(client.cluster.brokers.pendingResets, signal)),
-        ignoreExclusiveConflict,
-      )
-      .catch((error) => {
-        // A temporary subscription may use a non-reliable topic, on which no subscription would retain anything.
-        if (!(temporary && isDanubeError(error) && error.code === "DISPATCH_MISMATCH")) {
-          throw error;
-        }
-      });
-  }
-
   async function createProducer(message: DeliveredMessage, signal: AbortSignal): Promise<Producer<Uint8Array>> {
     if (closing.isEnded) {
       throw closedError(`the subscription ${subscription}`);
     }
-    try {
-      prepared ??= createSubscription(signal);
-      await prepared;
-      const name = `${consumerName}-${deadLetterSubscription}`;
-      const schema = createPassThroughCodec(message.schemaId, message.schemaVersion);
-      // Without a dispatch, the producer would adopt a topic that is recreated as non-reliable.
-      const dispatch = temporary ? undefined : "reliable";
-      const options = { topic, name, schema, dispatch, order: "none", signal } as const;
-      const retaining = { name: deadLetterSubscription, create: createSubscription };
-      const { producer } = await client.producers.create(options, { purpose: "dead letters", subscription: retaining });
-      return producer;
-    } catch (error) {
-      prepared = undefined;
-      throw error;
-    }
+    const schema = createPassThroughCodec(message.schemaId, message.schemaVersion);
+    const create = (subscriptions?: readonly ProducerSubscription[]) =>
+      client.producers.create(
+        { topic, name: producerName, schema, subscriptions, order: "none", signal },
+        { purpose: "dead letters" },
+      );
+    const { producer } = await create([{ name: deadLetterSubscription }]).catch((error) => {
+      if (!isDanubeError(error) || error.code !== "DISPATCH_MISMATCH") {
+        throw error;
+      }
+      // A temporary subscription may use a non-reliable topic, on which no subscription would retain anything.
+      return temporary ? create() : Promise.reject(nonReliableDeadLetterError(topic));
+    });
+    return producer;
   }
 
   function reportCount(): void {

@@ -49,8 +49,6 @@ export async function checkDeadLetterTopic(
   if (temporary || !layout || layout.kind === "none") {
     return;
   }
-  // The query would make a former owner reclaim the topic.
-  cluster.ownership.markStale(topic);
   const limit = timeLimit(Math.min(deadLetterCheckMs, createTimeoutMs / 4), signal);
   const isRejected = await cluster.ownership
     .owner(layout.kind === "partitioned" ? partitionName(topic, 0) : topic, limit.signal)
@@ -60,9 +58,13 @@ export async function checkDeadLetterTopic(
     )
     .finally(limit.end);
   if (isRejected) {
-    const problem = `"deadLetter" requires a reliable topic, but ${topic} is non-reliable and would discard the failed messages`;
-    throw new DanubeError("DISPATCH_MISMATCH", `${problem}; ${reliableTopicAdvice(topic)}`);
+    throw nonReliableDeadLetterError(topic);
   }
+}
+
+export function nonReliableDeadLetterError(topic: string): DanubeError {
+  const problem = `"deadLetter" requires a reliable topic, but ${topic} is non-reliable and would discard the failed messages`;
+  return new DanubeError("DISPATCH_MISMATCH", `${problem}; ${reliableTopicAdvice(topic)}`);
 }
 
 async function isNonReliable(

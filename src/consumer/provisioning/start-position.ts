@@ -1,34 +1,38 @@
 import { type Position, partitionedOffsetError, seek } from "../../admin/seek.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import type { Target } from "../../cluster/connections/connection-pool.ts";
-import { type FeatureRequirement, isUnavailableFeature, queryOwner } from "../../cluster/operations/admin-query.ts";
+import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
 import { queryDispatch } from "../../cluster/operations/query-dispatch.ts";
 import { fetchSubscriptionRecord, hasStoredCursor } from "../../cluster/operations/topic-admin.ts";
 import { forgetSubscription } from "../../cluster/topics/subscription-epochs.ts";
-import { DanubeError } from "../../errors.ts";
+import { DanubeError, isDanubeError } from "../../errors.ts";
 import { withDetails } from "../../lib/error-details.ts";
 import type { RpcInvoker } from "../../wire/rpc.ts";
 
-const apiHint = " or createProducer({ subscriptions })";
-const details = { options: ["from"], apiHint };
+const details = { options: ["from"] };
 const feature: FeatureRequirement = {
-  name: '"from"',
-  alternative: `alternatively, create the subscription before publishing, with \`danube-js subscriptions create\`${apiHint}`,
+  name: 'a time or an offset in "from"',
+  alternative: "alternatively, start from the beginning",
   details,
 };
 
+interface Start {
+  readonly topic: string;
+  readonly subscription: string;
+  readonly from?: Position | undefined;
+}
+
 /**
- * Moves the cursor of a new subscription to the `from` position in one partition. This happens before the first
- * Subscribe, so that a crash between the two calls cannot leave the cursor at the wrong position. Two replicas that
- * start together may both seek, in which case the first replica resubscribes.
+ * Moves the cursor of a new subscription to a time or an offset, which Subscribe cannot specify. This happens before the
+ * first Subscribe, so that a crash between the two calls cannot leave the cursor at the wrong position. Two replicas
+ * that start together may both seek, in which case the first replica resubscribes.
  */
 export async function setStartPosition(
   cluster: Cluster,
-  { topic, subscription, from = "next" }: { topic: string; subscription: string; from?: Position | undefined },
+  { topic, subscription, from = "next" }: Start,
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
-  if (from === "next") {
+  if (from === "next" || from === "beginning") {
     return;
   }
   if (typeof from === "number" && name !== topic) {
@@ -38,10 +42,7 @@ export async function setStartPosition(
   await queryOwner(cluster, feature, name, signal, async (query, target) => {
     const isNew = await isCertainlyNew(query, name, subscription);
     if ((await queryDispatch(brokers, target, name, { timeoutMs, signal })) === "non-reliable") {
-      throw withDetails(
-        new DanubeError("DISPATCH_MISMATCH", `cannot use "from": ${topic} is non-reliable and does not store messages`),
-        details,
-      );
+      throw nonReliableError(topic);
     }
     if (!isNew) {
       return;
@@ -55,29 +56,16 @@ export async function setStartPosition(
   });
 }
 
-/**
- * Starts a running subscription at the beginning of a newly added partition. Does nothing if the broker version or the
- * client's permissions do not allow seeking. In that case, the producer that adds the partition emits a warning.
- */
-export async function startAtBeginning(
-  cluster: Cluster,
-  subscription: string,
-  name: string,
-  signal: AbortSignal,
-  onRetry: (error: DanubeError) => void,
-): Promise<void> {
-  const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
-  async function seekIfNew(query: RpcInvoker, target: Target): Promise<void> {
-    const isNew = await isCertainlyNew(query, name, subscription);
-    if (isNew && (await queryDispatch(brokers, target, name, { timeoutMs, signal })) !== "non-reliable") {
-      await seek(query, name, subscription, "beginning");
-    }
-  }
-  await queryOwner(cluster, feature, name, signal, seekIfNew, onRetry).catch((error) => {
-    if (!isUnavailableFeature(error)) {
-      throw error;
-    }
-  });
+/** Rewords the broker's refusal to start at the beginning of a non-reliable topic. */
+export function explainStartError({ topic, from }: Start, error: unknown): unknown {
+  return from === "beginning" && isDanubeError(error) && error.code === "DISPATCH_MISMATCH"
+    ? nonReliableError(topic, error)
+    : error;
+}
+
+function nonReliableError(topic: string, cause?: unknown): DanubeError {
+  const message = `cannot use "from": ${topic} is non-reliable and does not store messages`;
+  return withDetails(new DanubeError("DISPATCH_MISMATCH", message, { cause }), details);
 }
 
 /**

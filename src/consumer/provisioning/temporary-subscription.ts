@@ -34,11 +34,6 @@ export class TemporarySubscription {
     }
   }
 
-  /** Whether this client is known to have created the subscription. */
-  isNew(): boolean {
-    return this.#reasonToKeep === undefined;
-  }
-
   /** Marks a newly added partition for cleanup, if this client created the subscription in all other partitions. */
   claimAdded(partition: string): void {
     if (this.#reasonToKeep === undefined) {

@@ -2,10 +2,10 @@ import { tokenTimeoutError } from "../../cluster/auth/token-failure.ts";
 import { DanubeError, isDanubeError, withOutcome } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
 import { expireAfter } from "../../lib/timeout.ts";
+import { cancelWithoutBroker } from "../../provisioning/unattended.ts";
 import type { InternalProducer } from "../internal.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { sendAbortedError } from "../pipeline/queue-entry.ts";
-import { cancelWithoutBroker } from "../setup/unattended-setup.ts";
 import type { ProducerStatus } from "../types.ts";
 import type { ClientScope } from "./client-scope.ts";
 

@@ -1,38 +1,27 @@
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
 import { findLayout } from "../../cluster/operations/find-layout.ts";
-import {
-  brokerTopicNames,
-  layoutOf,
-  listNames,
-  partitionCount,
-  type TopicLayout,
-} from "../../cluster/topics/partition-layout.ts";
+import { brokerTopicNames, listNames, partitionCount } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
 import { DanubeError } from "../../errors.ts";
 import { type SingleFlight, singleFlight } from "../../lib/single-flight.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
-import { CallFailure } from "../../transport/call-failure.ts";
-import type { FirstSendCheck, InternalSubscription, SubscriptionHooks } from "../hooks.ts";
+import type { TopicSpec } from "../../provisioning/create-topic.ts";
+import { ensureTopic } from "../../provisioning/ensure-topic.ts";
+import { runUnattended } from "../../provisioning/unattended.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { createTopic, planOf } from "./initialize.ts";
-import type { TopicProducers } from "./partition-set.ts";
+import { firstRegistered, type TopicProducers } from "./partition-set.ts";
 import type { Restorer, TopicAbsence, TopicProducer } from "./registration.ts";
-import { createSubscriptionGate } from "./subscription-gate.ts";
-import { isInterruption, type TopicSetups } from "./topic-setups.ts";
-import { runUnattended } from "./unattended-setup.ts";
+import { topicSpecOf } from "./topic-spec.ts";
 
 /** How long a missing topic must stay unchanged. Brokers delete partitions one by one, and unload them afterwards. */
 const quietMs = 1_000;
 const pollMs = 250;
 
 /** How a producer was set up. */
-export interface ProducerOrigin {
+interface ProducerOrigin {
   readonly context: ClientContext;
-  readonly setups: TopicSetups;
   readonly options: ResolvedProducerOptions;
-  readonly hooks: SubscriptionHooks | undefined;
-  readonly subscription?: InternalSubscription | undefined;
 }
 
 /** Makes a running producer repeat its setup if it finds that its topic was deleted, or lost with a broker's data. */
@@ -61,21 +50,11 @@ class TopicRestorer implements Restorer {
     return create !== false && (Boolean(create) || this.#producers.partitions > 0 || this.#subscriptions().length > 0);
   }
 
-  waitForSubscriptions(signal: AbortSignal): Promise<void> {
-    const { context, options, hooks } = this.#origin;
-    return createSubscriptionGate(context.cluster, options.topic, this.#producers.partitions, hooks).waitForAll(signal);
-  }
-
-  async runFirstSendCheck(check: FirstSendCheck): Promise<void> {
-    const { options, hooks } = this.#origin;
-    await hooks?.runFirstSendCheck(options, check);
-  }
-
   async restore(partition: TopicProducer, signal: AbortSignal, hasCreated = false): Promise<void> {
     const { context, options } = this.#origin;
     const { partitions, all } = this.#producers;
     if (hasCreated) {
-      const plan = { ...planOf(options), partitions: partitions || undefined };
+      const plan = { topic: options.topic, partitions: partitions || undefined, subscriptions: options.subscriptions };
       context.cluster.topicCreations.markCreated(plan, partition.topic);
     } else if (partition.state.isRemoved && !partition.state.absence) {
       await this.#rejectIfRemoved(partition, signal);
@@ -107,14 +86,14 @@ class TopicRestorer implements Restorer {
       const risk = "messages that other clients send meanwhile may be lost, so stop producers before deleting a topic";
       context.cluster.events.warn("TOPIC_MISSING", `${problem}; ${action}; ${risk}`);
     }
-    const layout = await this.#waitUntilQuiet(absence, signal);
+    await this.#waitUntilQuiet(absence, signal);
     signal.throwIfAborted();
-    this.#setup = this.#repeatSetup(layout).finally(() => (this.#setup = undefined));
+    this.#setup = this.#repeatSetup().finally(() => (this.#setup = undefined));
     await this.#setup;
   }
 
-  /** Returns the topic's layout once its deletion, or another client's creation, has ended. */
-  async #waitUntilQuiet(absence: TopicAbsence, signal: AbortSignal): Promise<TopicLayout> {
+  /** Waits until the topic's deletion, or another client's creation, has ended. */
+  async #waitUntilQuiet(absence: TopicAbsence, signal: AbortSignal): Promise<void> {
     const { topic } = this.#origin.options;
     const { cluster } = this.#origin.context;
     for (;;) {
@@ -125,56 +104,30 @@ class TopicRestorer implements Restorer {
         absence.changedAt = now();
       }
       if (now() - absence.changedAt >= quietMs) {
-        return layoutOf(topic, names);
+        return;
       }
       await sleep(pollMs, signal);
     }
   }
 
-  async #repeatSetup(layout: TopicLayout): Promise<void> {
-    const options = this.#optionsFor(layout);
-    const names = new Set(brokerTopicNames(options.topic, options.partitions));
-    await this.#setUp(options).catch((cause) => {
-      // The timeouts of the messages decide when to stop trying.
-      throw isInterruption(cause) ? new CallFailure("refused", `${options.topic} is being restored`, { cause }) : cause;
-    });
-    for (const { topic, state } of this.#producers.all) {
+  async #repeatSetup(): Promise<void> {
+    const { context, options } = this.#origin;
+    const { partitions, all } = this.#producers;
+    // A missing topic gets the layout and dispatch that it had. One that another client has created keeps its own.
+    const spec: TopicSpec = {
+      ...topicSpecOf(context, options),
+      partitions: partitions || undefined,
+      dispatch: firstRegistered(this.#producers).dispatch(),
+    };
+    const count = await runUnattended(context.cluster, spec, (signal) => ensureTopic(context.cluster, spec, signal));
+    const names = new Set(brokerTopicNames(options.topic, count));
+    for (const { topic, state } of all) {
       state.absence = undefined;
       state.isRemoved = !names.has(topic);
     }
   }
 
-  /** A missing topic gets the layout and dispatch that it had. One that another client has created keeps its own. */
-  #optionsFor(layout: TopicLayout): ResolvedProducerOptions {
-    const { context, options } = this.#origin;
-    const { partitions, all } = this.#producers;
-    const isUnfinished = context.cluster.topicCreations.plannedPartitions(options.topic) === partitions;
-    const isOwn = layout.kind === "none" || isUnfinished;
-    return {
-      ...options,
-      partitions: (isOwn ? partitions : partitionCount(layout)) || undefined,
-      dispatch: isOwn ? all[0]?.dispatch() : options.dispatch,
-      // Without an intent, a setup completes this client's unfinished topic by itself.
-      grow: isUnfinished && Boolean(options.create),
-    };
-  }
-
-  #setUp(options: ResolvedProducerOptions): Promise<void> {
-    const { context, setups, hooks, subscription } = this.#origin;
-    if (!subscription) {
-      return setups.restore(options, hooks);
-    }
-    const plan = { ...planOf(options), subscriptions: [subscription.name] };
-    return runUnattended(context, options, (scope, limited) =>
-      context.cluster.topicCreations.track(plan, async () => {
-        await createTopic(scope, limited);
-        await subscription.create(limited.signal);
-      }),
-    );
-  }
-
   #subscriptions(): readonly string[] {
-    const { options, subscription } = this.#origin;
-    return subscription ? [subscription.name] : planOf(options).subscriptions;
+    return this.#origin.options.subscriptions?.map(({ name }) => name) ?? [];
   }
 }

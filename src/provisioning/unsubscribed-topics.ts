@@ -1,8 +1,8 @@
-import type { Cluster } from "../../cluster/cluster.ts";
-import { fetchSubscriptions } from "../../cluster/operations/subscription-queries.ts";
-import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
-import { setBounded } from "../../lib/bounded-collections.ts";
-import { shellCommand } from "../../lib/shell-command.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { fetchSubscriptions } from "../cluster/operations/subscription-queries.ts";
+import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
+import { setBounded } from "../lib/bounded-collections.ts";
+import { shellCommand } from "../lib/shell-command.ts";
 
 /**
  * Tracks reliable topics that this client created and that have no subscription yet. Brokers accept messages for such a
@@ -30,7 +30,7 @@ export function watchUnsubscribedTopics(
   const topics = new Map<string, string>();
 
   async function warnUnlessSubscribed(topic: string, firstPartition: string): Promise<void> {
-    // Another client may have subscribed. Danube 0.17 or later can list the topic's subscriptions.
+    // Another client may have subscribed. Only `ManageTopic` reveals that.
     const subscriptions = await ownership
       .owner(firstPartition)
       .then(({ target }) => fetchSubscriptions(brokers, target, firstPartition, { timeoutMs: listTimeoutMs }))
@@ -39,7 +39,7 @@ export function watchUnsubscribedTopics(
       const apiHint = " or createProducer({ subscriptions: [{ name }] })";
       const command = shellCommand("danube-js subscriptions create", [topic, "NAME"]);
       const fix = `create a subscription before publishing, with \`${command}\`${apiHint}`;
-      const message = `new topic ${topic} has no known subscriptions, and subscriptions created later will not receive messages published now; ${fix}`;
+      const message = `new topic ${topic} has no known subscriptions, and a subscription created later skips the messages published now, unless it starts from the beginning; ${fix}`;
       events.warn("SUBSCRIPTION_MISSING", message, { apiHint });
     }
   }
