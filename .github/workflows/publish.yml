@@ -18,7 +18,7 @@ jobs:
         with:
           persist-credentials: false
       - &node
-        uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
           node-version: 26
           package-manager-cache: false
@@ -29,7 +29,7 @@ jobs:
     uses: ./.github/workflows/ci.yml
     with:
       # Pinned, so that a new Danube release cannot block this one.
-      danube-tag: v0.19.0
+      danube-tag: v0.23.0
 
   npm:
     needs: test

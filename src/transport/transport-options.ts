@@ -43,8 +43,6 @@ export interface DialOptions {
   proxy?: string | undefined;
   /** Timeout in milliseconds for the proxy's response and for function-valued TLS settings. Default: 5,000. */
   dialTimeoutMs?: number | undefined;
-  /** Whether the connection carries HTTP/1 instead of a broker's HTTP/2. */
-  isHttp1?: boolean | undefined;
   /** Called repeatedly while a broker with pending calls is unresponsive. */
   onUnresponsive?: (() => void) | undefined;
   /** Called whenever a broker advertises its limit of concurrent streams per connection. */

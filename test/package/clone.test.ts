@@ -11,7 +11,7 @@ test.each([
   ["npm run quickstart", verified],
   ["deno task quickstart", verified],
   ["bun src/cli/main.ts quickstart", verified],
-  ["deno task broker --help", "--generation"],
+  ["deno task broker --help", "--port"],
   ["deno task check -t JSDoc", "1 passed, 0 failed"],
 ])("%s", (command, text) => expectOutput(text, "sh", ["-c", command], { env }));
 

@@ -8,10 +8,8 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { createContextKey, createContextValues, type Interceptor, type Transport } from "@connectrpc/connect";
 import { createAsyncIterable } from "@connectrpc/connect/protocol";
-import { type ProducerRequest, SchemaReferenceSchema } from "../../../gen/danube/danube_api_pb.ts";
 import { copyBytes } from "../../lib/bytes.ts";
 import { now } from "../../lib/time.ts";
 import { expireAfter } from "../../lib/timeout.ts";
@@ -143,7 +141,7 @@ function decodeCopy<I extends DescMessage>(input: I, request: Uint8Array): Messa
 
 /** Decodes a request that includes its prefix. The message's byte fields are views into `request`. */
 export function decodeRequest<I extends DescMessage>(input: I, request: Uint8Array): MessageShape<I> {
-  return restoreVersionField(fromBinary(input, request.subarray(prefixBytes)));
+  return fromBinary(input, request.subarray(prefixBytes));
 }
 
 /** Encodes a response message. Throws if a custom transport or an interceptor returned an invalid value. */
@@ -153,30 +151,6 @@ function encodeResponse(output: DescMessage, response: { message: unknown } | un
   } catch (cause) {
     throw new CallFailure("garbled", `the response is not a valid ${output.typeName}: ${errorText(cause)}`, { cause });
   }
-}
-
-/**
- * Restores the field that protobuf-es drops when it decodes a CreateProducer request. The request sets two fields of
- * the version oneof, so that Danube 0.5 brokers cannot misread it (see producer/setup/create-call.ts). protobuf-es
- * keeps only the last of the two fields.
- */
-function restoreVersionField<M extends Message>(message: M): M {
-  const { schemaRef } = message as Partial<ProducerRequest>;
-  if (message.$typeName !== "danube.ProducerRequest" || !schemaRef || schemaRef.versionRef.case === undefined) {
-    return message;
-  }
-  const { subject, versionRef } = schemaRef;
-  if (versionRef.case === "pinnedVersion") {
-    return message;
-  }
-  const { useLatest, minVersion } = SchemaReferenceSchema.field;
-  const [field, value] = versionRef.case === "minVersion" ? [minVersion, versionRef.value] : [useLatest, 1];
-  const restoredRef = create(SchemaReferenceSchema, { subject, versionRef: { case: "pinnedVersion", value: 1 } });
-  // Unknown fields are serialized after known fields.
-  restoredRef.$unknown = [
-    { no: field.number, wireType: WireType.Varint, data: new BinaryWriter().uint32(value).finish() },
-  ];
-  return { ...message, schemaRef: restoredRef };
 }
 
 /**

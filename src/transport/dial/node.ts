@@ -25,7 +25,7 @@ export const dialNode: Dial = (url, options = {}, listener) => {
   const onread: OnReadOpts = {
     buffer: new Uint8Array(readBufferBytes),
     callback(length, buffer) {
-      if (!hasReceived && isUnexpectedHttp1(buffer.subarray(0, length))) {
+      if (!hasReceived && isHttp1(buffer.subarray(0, length))) {
         return true;
       }
       listener.onBytes(copyChunk(buffer, length));
@@ -34,9 +34,9 @@ export const dialNode: Dial = (url, options = {}, listener) => {
   };
 
   /** Inspects the first bytes received, and closes the connection if they are an HTTP/1 response. */
-  function isUnexpectedHttp1(bytes: Uint8Array): boolean {
+  function isHttp1(bytes: Uint8Array): boolean {
     hasReceived = true;
-    failure = options.isHttp1 ? undefined : http1Failure(url, bytes);
+    failure = http1Failure(url, bytes);
     if (failure) {
       socket?.destroy();
     }
@@ -66,7 +66,7 @@ export const dialNode: Dial = (url, options = {}, listener) => {
     if (emitsData) {
       // This also delivers any bytes that arrived together with a proxy's response.
       brokerSocket.on("data", (chunk: Uint8Array) => {
-        if (hasReceived || !isUnexpectedHttp1(chunk)) {
+        if (hasReceived || !isHttp1(chunk)) {
           listener.onBytes(chunk);
         }
       });

@@ -60,11 +60,6 @@ export function parseStatus(status: string, message: string | null, metadata?: H
     : statusFailure(Code.Unknown, `invalid grpc-status: ${status}`, metadata, cause);
 }
 
-/** Whether headers have an error status but no content type, as when a deadline expires on Danube 0.4. */
-export function isUntypedError(field: (name: string) => unknown): boolean {
-  return !field("content-type") && (field("grpc-status") ?? "0") !== "0";
-}
-
 /** Percent-decodes a `grpc-message` value. Returns the value unchanged if its encoding is invalid. */
 function decodeGrpcMessage(message: string): string {
   try {

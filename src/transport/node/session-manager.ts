@@ -1,7 +1,6 @@
 import type { GrpcTransportOptions } from "@connectrpc/connect-node";
 import type { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
-import { isUntypedError } from "../grpc/status.ts";
 import type { NodeRequest, NodeSession } from "./session.ts";
 
 type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
@@ -43,7 +42,6 @@ export function createSessionManager(
         throw toConnectError(failure);
       });
       failIfNoResponse(current.stream);
-      acceptUntypedError(current.stream);
       readEarly(current.stream);
       return current.stream;
     },
@@ -68,15 +66,6 @@ function failIfNoResponse(stream: NodeRequest["stream"]): void {
       queueMicrotask(() =>
         stream.emit("error", new Error(`the stream was closed without a response (code ${rstCode})`)),
       );
-    }
-  });
-}
-
-/** Adds the content type without which connect-node would discard an error status. Its listener runs after this one. */
-function acceptUntypedError(stream: NodeRequest["stream"]): void {
-  stream.once("response", (headers) => {
-    if (isUntypedError((name) => headers[name])) {
-      headers["content-type"] = "application/grpc";
     }
   });
 }

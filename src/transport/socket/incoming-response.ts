@@ -4,7 +4,7 @@ import { CallFailure } from "../call-failure.ts";
 import { toConnectError } from "../connect/connect-errors.ts";
 import { grpcContentTypePattern } from "../grpc/content-type.ts";
 import { createMessageSplitter, type MessageSplitter } from "../grpc/messages.ts";
-import { detectUnknownEncoding, isUntypedError } from "../grpc/status.ts";
+import { detectUnknownEncoding } from "../grpc/status.ts";
 
 /** Buffers an HTTP/2 response, which Connect reads at its own pace. */
 export interface IncomingResponse {
@@ -79,7 +79,7 @@ export function normalizeHeader(url: string, header: Headers): void {
   if (!detectUnknownEncoding(url, header.get("grpc-encoding"))) {
     header.delete("grpc-encoding");
   }
-  if (grpcContentTypePattern.test(header.get("content-type") ?? "") || isUntypedError((name) => header.get(name))) {
+  if (grpcContentTypePattern.test(header.get("content-type") ?? "")) {
     header.set("content-type", "application/grpc");
   }
 }

@@ -9,7 +9,6 @@ import {
   failureFromGrpcStatus,
   failureFromHttpStatus,
   isCustomField,
-  isUntypedError,
   parseStatus,
 } from "../grpc/status.ts";
 import type { HeaderFields } from "../http2/fields.ts";
@@ -68,8 +67,8 @@ function hasCustomMetadata(fields: HeaderFields): boolean {
 /** Returns a failure if the response headers are not valid for gRPC. */
 export function detectNonGrpc(url: string, header: HeaderFields): CallFailure | undefined {
   const [, status] = header;
-  if (status !== "200" || isUntypedError((name) => fieldOf(header, name))) {
-    // A gRPC status takes precedence over the HTTP status, and over a missing content type.
+  if (status !== "200") {
+    // A gRPC status takes precedence over the HTTP status.
     return (
       (fieldOf(header, "grpc-status") !== null && failureFromFields(url, header, header)) ||
       failureFromHttpStatus(url, Number(status), { detail: describeRedirect(fieldOf(header, "location")) })

@@ -163,27 +163,3 @@ describe("fetch transport", () => {
     expect(tokens[0]).toBe("Bearer token-1");
   });
 });
-
-// Connect discards the status before a custom transport returns.
-describe.each(Object.entries(variants).filter(([label]) => label !== "custom transport"))("%s", (_, options) => {
-  const untyped = (status: number, message: string): FakeResponse => ({
-    by: (stream) =>
-      stream.respond({ ":status": 200, "grpc-status": status, "grpc-message": message }, { endStream: true }),
-  });
-
-  test("retries an expired deadline that has no content type", async () => {
-    const failures = [untyped(1, "Timeout expired")];
-    const { url } = await serve((call) => (call.rpc === "CreateProducer" && failures.pop()) || served(call));
-    await using danube = connect({ ...options, brokers: url });
-    await danube.createProducer({ topic });
-    expect(failures).toEqual([]);
-  });
-
-  test.each([
-    [7, "PERMISSION_DENIED"],
-    [0, "PROTOCOL"],
-  ])("maps the status %i without a content type to %s", async (status, code) => {
-    const { url } = await serve(() => untyped(status, "no"));
-    expect(await rejectionOf({ ...options, brokers: url })).toMatchObject({ code });
-  });
-});

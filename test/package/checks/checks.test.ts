@@ -21,7 +21,7 @@ const checks: Record<string, () => Promise<void> | void> = {
   "the sources compile on Deno (deno check)": () => runCommand("deno", ["check"]),
   "the sources pass Deno's lint rules (deno lint)": () => runCommand("deno", ["lint"]),
   "every file, export and dependency is used (knip)": () => runCommand("knip", ["--no-progress"]),
-  "the proto files of every protocol version are valid (buf lint)": lintProtoFiles,
+  "the proto files are valid (buf lint)": lintProtoFiles,
   "gen/ is up to date with proto/": checkGeneratedCode,
   "package.json and deno.json agree": checkManifests,
   "the package version is consistent across files": checkVersion,

@@ -26,16 +26,10 @@ async function runJob(danube: Danube, admin: Admin): Promise<void> {
   await new Function(...Object.keys(scope), `return (async () => {${code}})()`)(...Object.values(scope));
 }
 
-for (const [way, generation] of ["the CLI", "deployTopic"].flatMap(
-  (way) =>
-    [
-      [way, "0.15"],
-      [way, "0.23"],
-    ] as const,
-)) {
-  test(`${way} creates all that a service needs, and can be repeated, on ${generation}`, async () => {
+for (const way of ["the CLI", "deployTopic"]) {
+  test(`${way} creates all that a service needs, and can be repeated`, async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), "deployment-"));
-    await using broker = await startBroker({ generation, autoCreateTopics: false });
+    await using broker = await startBroker({ autoCreateTopics: false });
     await using admin = connectAdmin(broker.adminUrl);
     await using danube = connect({ brokers: broker.urls, onEvent() {} });
     const schema = json(subject, { register: false });

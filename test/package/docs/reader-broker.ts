@@ -37,7 +37,7 @@ export async function startReaderBroker(): Promise<ReaderBroker> {
       }
     },
   };
-  const { broker } = await startObservedBroker({ generation: "0.23" }, observer);
+  const { broker } = await startObservedBroker({}, observer);
 
   async function expectNothingLost(): Promise<void> {
     await using danube = connect({ brokers: broker.urls, onEvent() {} });

@@ -4,16 +4,11 @@ import { freePort } from "../../support/external-programs.ts";
 import { createFixture, pollOptions } from "../../support/fixture.ts";
 import { openPage, startBrowser } from "./browsers.ts";
 
-/** Danube 0.15 deletes the subscription of a page only through its admin port. */
-const generations = ["0.15", "0.23"] as const;
-type Generation = (typeof generations)[number];
-
-async function served(args: string[], cwd?: string, generation: Generation = "0.23") {
-  const { broker, admin } = await createFixture({ generation });
+async function served(args: string[], cwd?: string) {
+  const { broker, admin } = await createFixture();
   const port = await freePort();
   const env = {
     DANUBE_URL: broker.urls[0],
-    DANUBE_ADMIN_URL: broker.adminUrl,
     PORT: String(port),
     NEXT_TELEMETRY_DISABLED: "1",
   };
@@ -24,8 +19,8 @@ async function served(args: string[], cwd?: string, generation: Generation = "0.
   return { admin, env, url, open: async () => openPage(await browser.open(), url) };
 }
 
-async function chat(args: string[], cwd: string | undefined, generation: Generation): Promise<void> {
-  const { admin, url, open } = await served(args, cwd, generation);
+async function chat(args: string[], cwd?: string): Promise<void> {
+  const { admin, url, open } = await served(args, cwd);
   const both = [await open(), await open()] as const;
   await Promise.all(both.map(({ page }) => page.getByText("Live").waitFor()));
   // Neither request may add to the messages and subscriptions that are counted below.
@@ -45,16 +40,12 @@ async function chat(args: string[], cwd: string | undefined, generation: Generat
   }
 }
 
-test.each(generations)("the Hono example broadcasts messages to all open pages on Danube %s", (generation) =>
-  chat(["examples/hono/server.ts"], undefined, generation),
-);
+test("the Hono example broadcasts messages to all open pages", () => chat(["examples/hono/server.ts"]));
 
 test("the Next.js example broadcasts messages to all open pages", { timeout: 400_000 }, async () => {
   const folder = await install("nextjs", ["."]);
   await runOrThrow("npm", ["run", "build"], folder);
-  for (const generation of generations) {
-    await chat(["node_modules/next/dist/bin/next", "start", "--hostname", "127.0.0.1"], folder, generation);
-  }
+  await chat(["node_modules/next/dist/bin/next", "start", "--hostname", "127.0.0.1"], folder);
 });
 
 test("the agent example shows progress and cancels a job", async () => {

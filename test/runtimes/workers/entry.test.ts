@@ -33,8 +33,8 @@ async function readmeWorker(program: string, brokers: string) {
   return worker;
 }
 
-test.each(["0.15", "0.23"] as const)("the README's publisher and consumer run in Workers (%s)", async (generation) => {
-  await using broker = await startBroker({ generation });
+test("the README's publisher and consumer run in Workers", async () => {
+  await using broker = await startBroker();
   const [publisher = "", consumer = ""] = blocksOf("README.md").map(({ code }) => code);
   const publishing = await readmeWorker(publisher, broker.urls.join());
   expect(await publishing.request({})).toEqual([expect.stringMatching(/^stored in partition [0-2]$/)]);

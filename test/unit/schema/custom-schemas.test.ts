@@ -11,8 +11,8 @@ const subject = "orders-value";
 const create = { dispatch: "reliable" } as const;
 
 /** Sends `value` twice, and returns what a consumer with the schema `reader` gets. */
-async function deliver<T>(writer: Schema<T, unknown>, reader: object, value: T, options?: BrokerOptions) {
-  const { danube } = await createFixture(options);
+async function deliver<T>(writer: Schema<T, unknown>, reader: object, value: T) {
+  const { danube } = await createFixture();
   const orders = await danube.subscribe({
     topic,
     subscription: "app",
@@ -79,26 +79,10 @@ test("a wrapper of avro() keeps its own errors for the messages of another versi
   expect(() => reader.decodeWith?.(writer.definition as string)(writer.encode({ id: 1 }))).toThrow("bad signature");
 });
 
-describe("a wrapper of int64()", () => {
+test("a wrapper of int64() encodes and decodes", async () => {
   const base = int64(subject);
   const inCents = { ...base, encode: (value: number) => base.encode(100 * value) };
-  const legacy = { generation: "0.5" } as const;
-
-  test("encodes and decodes", async () => {
-    expect(await deliver(inCents, wrap(base), 1)).toEqual({ payload: [100n], warnings: [] });
-  });
-
-  test("is accepted on Danube 0.5 if it replaces only the method that is not used", async () => {
-    expect(await deliver(wrap(base), inCents, 1, legacy)).toEqual({ payload: 1n, warnings: [] });
-  });
-
-  test.each([
-    ["decode", base, wrap(base)],
-    ["encode", inCents, base],
-  ])("is rejected on Danube 0.5, which would bypass its %s", async (method, writer, reader) => {
-    const unsupported = failure("UNSUPPORTED", new RegExp(`custom "${method}"`));
-    await expect(deliver<number>(writer, reader, 1, legacy)).rejects.toMatchObject(unsupported);
-  });
+  expect(await deliver(inCents, wrap(base), 1)).toEqual({ payload: [100n], warnings: [] });
 });
 
 test("a decoder keeps its this", async () => {

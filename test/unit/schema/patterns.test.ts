@@ -3,7 +3,7 @@ import { toJsPattern } from "../../../src/schema/json/patterns.ts";
 
 const matches = (pattern: string, text: string) => new RegExp(toJsPattern(pattern), "u").test(text);
 
-// The results observed from Danube 0.15.1.
+// The results observed from a real broker.
 // biome-ignore format: a table
 const patternCases: [pattern: string, good: string[], bad: string[]][] = [
   ["^a.b$", ["a\rb", "a\u2028b", "a😀b"], ["a\nb"]],

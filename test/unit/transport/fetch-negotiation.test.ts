@@ -69,11 +69,6 @@ describe.each(["create", "createIntercepted"] as const)("fetch negotiation (%s)"
     expect(calls).toEqual(["web SendMessage"]);
   });
 
-  test("reports an error status that has no content type", async () => {
-    const { send } = await setUp([() => new Response(null, { headers: { "grpc-status": "7" } })]);
-    expect(await send()).toBe("status");
-  });
-
   test("leaves the global pool only after a failure", async () => {
     const { calls, send } = await setUp([web, web]);
     expect([await send(), await send(true)]).toEqual(["ok", "ok"]);
