@@ -1,11 +1,11 @@
 import { connect, type DanubeEvent } from "@danube-messaging/client";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, inject, onTestFinished, test } from "vitest";
 import { startBrokerProcess } from "../../../scripts/embedded.ts";
 import { documentedProxies } from "../../support/documented-proxies.ts";
 import { freePort, startEnvoy } from "../../support/external-programs.ts";
 
 const KiB = 1_024;
-const proxies = { ...documentedProxies, envoy: startEnvoy };
+const proxies = inject("run").proxy === "envoy" ? { envoy: startEnvoy } : documentedProxies;
 const burst = [300, 1, 70, 3_500, ...Array.from({ length: 300 }, () => 1), 300, 1_000];
 
 test.each(Object.entries(proxies))(

@@ -43,8 +43,8 @@ export const tags: NonNullable<TestUserConfig["tags"]> = [
 /** One run of a suite, which becomes a vitest project. */
 export interface Run extends ProvidedContext {
   /**
-   * `npm test` runs `"quick"`, and `npm run check` runs `"static"`. CI omits `"exhaustive"`, which repeats other runs
-   * in a further configuration. Default: `"extended"`.
+   * `npm test` runs `"quick"`, and `npm run check` runs `"static"`. CI leaves `"exhaustive"` to the weekly
+   * workflow: further configurations, older runtimes, and the checks of development tools. Default: `"extended"`.
    */
   tier?: "quick" | "static" | "extended" | "exhaustive";
   /** The run is skipped unless this command-line option selects it. */
@@ -86,6 +86,8 @@ const onNodeByDefault = (run: Parameters = {}): Run[] =>
 
 const singleRun: Run[] = [{ run: {} }];
 
+const weekly = (runs: Run[]): Run[] => runs.map((run) => ({ ...run, tier: "exhaustive" }));
+
 /** The files that fuzz, repeat many seeds or simulate long runs. */
 const slowFiles = "**/*.slow.test.ts";
 const slowRun = (folder: string): Run => ({ run: {}, label: "slow", include: [`${folder}/${slowFiles}`] });
@@ -115,7 +117,8 @@ const contractRuns: Run[] = [
   { run: { runtime: "deno", ...cluster, transport: "node", share: [0, 3] } },
   { run: { runtime: "bun", ...cluster, transport: "node", share: [1, 3] } },
   { run: { runtime: "node", ...cluster, transport: "node" }, tier: "exhaustive" },
-  ...onNodeByDefault(standalone),
+  // The run with telemetry covers the standalone broker too.
+  ...weekly(onNodeByDefault(standalone)),
   ...onNodeByDefault({ ...standalone, telemetry: "otel" }),
 ];
 
@@ -125,7 +128,7 @@ const proxiedContractRuns: Run[] = [
   // The built-in HTTP/2 implementation is the same on every runtime, and the contract suite covers their sockets.
   ...onNodeByDefault({ ...cluster, proxy: "envoy" }),
   ...(["nghttpx", "caddy", "nginx", "haproxy"] as const).flatMap((proxy, index) =>
-    onNodeByDefault({ ...standalone, proxy, share: [index % 2, 2] }),
+    weekly(onNodeByDefault({ ...standalone, proxy, share: [index % 2, 2] })),
   ),
   { run: { runtime: "node", ...cluster, transport: "node", proxy: "envoy", share: [2, 3] } } satisfies Run,
   ...runtimes.map((runtime, index): Run => ({ run: { runtime, ...overGrpcWeb, share: [index, runtimes.length] } })),
@@ -144,6 +147,7 @@ const edgeHosts: Run[] = (["edge-runtime", "workerd", "miniflare"] as const).map
 }));
 
 const producerPage = "test/package/examples/producer-page.test.ts";
+const coverageTest = "test/package/source-maps.test.ts";
 const storedScenarios = "test/simulation/random/stored.slow.test.ts";
 const browserContract = "test/runtimes/browser/contract.test.ts";
 const webKitTest = "test/runtimes/browser/webkit.test.ts";
@@ -222,13 +226,16 @@ export const suites: Readonly<Record<string, Suite>> = {
   package: {
     stage: 1,
     test: { include: ["test/package/*.test.ts"], testTimeout: 600_000, maxConcurrency: 2 },
-    runs: singleRun,
+    runs: [
+      { run: {}, exclude: [coverageTest] },
+      { run: {}, label: "coverage", include: [coverageTest], tier: "exhaustive" },
+    ],
   },
   workers: { stage: 1, test: { include: ["test/runtimes/workers/*.test.ts"] }, runs: singleRun },
   versions: {
     stage: 1,
     test: { include: ["test/package/versions/*.test.ts"], maxConcurrency: 4 },
-    runs: [...onEachRuntime(), ...onEachRuntime({ releases: "older" }, { label: "older", tier: "exhaustive" })],
+    runs: [...onEachRuntime(), ...weekly(onEachRuntime({ releases: "older" }, { label: "older" }))],
   },
   smoke: { stage: 0, test: { include: ["test/runtimes/smoke.test.ts"] }, runs: onEachRuntime({}, { tier: "quick" }) },
   runtimes: {
@@ -246,7 +253,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     stage: 0,
     executesOnRuntime: true,
     test: { include: ["test/interop/proxies/*.test.ts"] },
-    runs: [...onEachRuntime(), ...proxiedContractRuns],
+    runs: [...onEachRuntime({ proxy: "envoy" }), ...weekly(onEachRuntime()), ...proxiedContractRuns],
   },
   browser: {
     stage: 1,
@@ -257,10 +264,10 @@ export const suites: Readonly<Record<string, Suite>> = {
       { run: { browser: "chromium", share: [0, 2] }, label: "contract", stage: 2, include: [browserContract] },
       // In the framework examples, the client runs on the server.
       { run: { browser: "firefox", share: [1, 2] }, stage: 2, exclude: [webKitTest, "**/frameworks.test.ts"] },
-      { run: { browser: "webkit" }, include: [webKitTest] },
+      { run: { browser: "webkit" }, include: [webKitTest], tier: "exhaustive" },
     ],
   },
-  wasm: { stage: 1, test: { include: ["test/runtimes/wasm/*.test.ts"] }, runs: singleRun },
+  wasm: { stage: 1, test: { include: ["test/runtimes/wasm/*.test.ts"] }, runs: weekly(singleRun) },
   "contract-edge": {
     stage: 0,
     test: { include: ["test/runtimes/contract-edge/*.test.ts"] },
@@ -280,10 +287,10 @@ export const suites: Readonly<Record<string, Suite>> = {
   conformance: {
     stage: 5,
     test: { include: ["test/interop/conformance/*.test.ts"], testTimeout: 240_000 },
-    runs: [
+    runs: weekly([
       ...onEachRuntime({ transport: "socket" }),
       ...onEachRuntime({ transport: "node" }, { onlyWith: "transport" }),
-    ],
+    ]),
   },
   faults: {
     stage: 3,
