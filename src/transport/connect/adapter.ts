@@ -1,10 +1,8 @@
 import {
-  create,
   type DescMessage,
   type DescMethodServerStreaming,
   type DescMethodUnary,
   fromBinary,
-  type Message,
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";

@@ -1,7 +1,6 @@
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { z } from "zod";
 import { int64, json, lazyProducer, type Schema, text } from "../../../src/entries/main.ts";
-import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { anyAvro } from "../../support/avro-writers.ts";
 import { createFixture, failure, warningsOf } from "../../support/fixture.ts";
 import { thrown } from "../../support/outcomes.ts";
