@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { runOrThrow } from "./run.ts";
 
 /**
- * Copies the publishable files of a built package to a temporary folder. The copy has no scripts: npm 10 runs
+ * Copies the publishable files of a built package to a temporary folder. The copy has no scripts: npm may run
  * `prepare` even with `--ignore-scripts`, which would rebuild `dist/` under the running tests.
  */
 export function stage(source = ".", overrides: object = {}): { path: string } & Disposable {

@@ -47,8 +47,6 @@ export interface DialOptions {
   onUnresponsive?: (() => void) | undefined;
   /** Called whenever a broker advertises its limit of concurrent streams per connection. */
   onMaxStreams?: ((count: number) => void) | undefined;
-  /** Holds an entry for each canceled stream that the broker still serves, because its reset has been delayed. */
-  pendingResets?: Set<object> | undefined;
 }
 
 /** Options for the built-in transports. */

@@ -26,7 +26,9 @@ interface Project {
 const folder = mkdtempSync(join(tmpdir(), "danube-package-"));
 const plainProject: Project = { folder: join(folder, "plain"), validating: false };
 const validating: Project = { folder: join(folder, "validating"), validating: true };
-const bundlers = ["esbuild-cjs", "esbuild-esm", "vite7", "vite8", "rollup", "webpack", "bun build", "deno bundle"];
+// Vite 7 bundles with Rollup, which has a test of its own.
+const vites = process.env["ALL_CELLS"] ? ["vite7", "vite8"] : ["vite8"];
+const bundlers = ["esbuild-cjs", "esbuild-esm", ...vites, "rollup", "webpack", "bun build", "deno bundle"];
 const tarball = await pack(folder);
 
 beforeAll(install, 600_000);
@@ -79,11 +81,11 @@ describe.each([
   test("publishes from a Worker bundled with wrangler", () => onWorkers(project));
 });
 
-test.each(["esbuild-page", "vite7-page", "vite8-page"])("bundles for browsers with %s", async (bundler) => {
+test.each(["esbuild", ...vites].map((name) => `${name}-page`))("bundles for browsers with %s", async (bundler) => {
   await bundle(plainProject, bundler, "page.js");
 });
 
-test.each(["esbuild-worker", "vite7-worker", "vite8-worker"])(
+test.each(["esbuild", ...vites].map((name) => `${name}-worker`))(
   "%s needs only cloudflare:sockets as an external module",
   async (bundler) => {
     const files = globSync(join(await bundle(plainProject, bundler, "page.js"), "**/*.js"));

@@ -91,8 +91,6 @@ export interface Http2ConnectionOptions<Head> {
    * timer.
    */
   delay(callback: () => void, ms: number): () => void;
-  /** Receives the canceled streams whose reset is delayed; see reset-limiter.ts. */
-  pendingResets?: Set<object> | undefined;
   /** Encodes the header block of a request. Called in the order in which requests are sent. */
   encodeHead(head: Head): Uint8Array;
   /** Called with the peer's size limit for the encoder's dynamic table. */

@@ -41,8 +41,6 @@ export interface ResetLimiter<S> {
 
 export interface ResetLimiterOptions<S> {
   reset(stream: S): void;
-  /** Shared by the connections of a client. Holds the streams that the peer has accepted, until they are reset. */
-  pendingResets?: Set<object> | undefined;
   /** Returns a marker that follows all frames so far. */
   mark(): Marker;
   /** Returns the time in milliseconds since an arbitrary origin. */
@@ -57,7 +55,7 @@ export interface ResetLimiterOptions<S> {
 export function createResetLimiter<S extends { readonly id: number }>(
   options: ResetLimiterOptions<S>,
 ): ResetLimiter<S> {
-  const { reset, mark, now, delay, pendingResets } = options;
+  const { reset, mark, now, delay } = options;
   const waiting = new Set<S>();
   let tokens = burst;
   let refilledAt = now();
@@ -104,14 +102,9 @@ export function createResetLimiter<S extends { readonly id: number }>(
       if (stream.id > lastRespondedId && unacceptedIds.length < maxUnaccepted) {
         unacceptedIds.push(stream.id);
       }
-      remove(stream);
+      waiting.delete(stream);
       reset(stream);
     }
-  }
-
-  function remove(stream: S): void {
-    waiting.delete(stream);
-    pendingResets?.delete(stream);
   }
 
   /** Schedules a retry of the pending resets. Incoming frames also trigger a retry, but none may arrive. */
@@ -126,9 +119,6 @@ export function createResetLimiter<S extends { readonly id: number }>(
     add(stream) {
       waiting.add(stream);
       flush();
-      if (waiting.has(stream) && stream.id <= lastRespondedId) {
-        pendingResets?.add(stream);
-      }
     },
     onResponse({ id }) {
       if (id > lastRespondedId) {
@@ -138,12 +128,12 @@ export function createResetLimiter<S extends { readonly id: number }>(
     flush,
     delete(stream) {
       if (waiting.size > 0) {
-        remove(stream);
+        waiting.delete(stream);
       }
     },
     size: () => waiting.size,
     clear() {
-      waiting.forEach(remove);
+      waiting.clear();
       cancelRetry?.();
     },
   };

@@ -19,13 +19,11 @@ interface PendingReset {
  */
 export function createResetScheduler(
   session: ClientHttp2Session,
-  pendingResets?: Set<object>,
 ): (stream: ClientHttp2Stream) => (reset: () => void) => void {
   const markers = createMarkers({ write: () => session.destroyed || session.settings({}), now });
   const resets = createResetLimiter<PendingReset>({
     reset: (stream) => stream.reset(),
     mark: markers.mark,
-    pendingResets,
     now,
     delay,
   });

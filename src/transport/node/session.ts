@@ -120,7 +120,7 @@ export function createNodeSession(url: string, options: DialOptions = {}): NodeS
       });
       const connected: ConnectedSession = {
         session,
-        registerStream: createResetScheduler(session, options.pendingResets),
+        registerStream: createResetScheduler(session),
       };
       let failure: unknown;
       connection.session = session;

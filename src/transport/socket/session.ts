@@ -91,7 +91,6 @@ export function createSocketSession({ url, options, dial, limits }: SocketSessio
       encodeHead: ({ prepared, rest }) => encoder.encodePrepared(prepared, rest),
       onHeaderTableSize: encoder.setMaxTableSize,
       decodeFields: createFieldsDecoder(),
-      pendingResets: options?.pendingResets,
       onSettings(maxStreams) {
         hasReceivedHttp2 = true;
         options?.onMaxStreams?.(maxStreams);

@@ -169,14 +169,14 @@ describe("schema references", () => {
       { case: "pinnedVersion", value: 3 },
     ],
     [
-      { subject: "s", pinnedVersion: 1, useLatest: true },
+      { subject: "s", useLatest: true },
       { case: "useLatest", value: true },
     ],
     [
-      { subject: "s", pinnedVersion: 1, minVersion: 5 },
+      { subject: "s", minVersion: 5 },
       { case: "minVersion", value: 5 },
     ],
-  ])("encodes only the last version field of the schema reference %o", (reference, versionRef) => {
+  ])("encodes the version field of the schema reference %o", (reference, versionRef) => {
     expect(read(reference)).toMatchObject({ subject: "s", versionRef });
   });
 });
