@@ -71,7 +71,6 @@ export class SubscriptionMetrics implements MetricSource {
   readonly #label: string;
   /** Number of redeliveries to the application. */
   redelivered = 0;
-  #maxMissed = 0;
   /** Broker URLs, keyed by topic or partition name. */
   readonly #urls = new Map<string, string>();
   #urlsReadAt = Number.NEGATIVE_INFINITY;
@@ -98,12 +97,9 @@ export class SubscriptionMetrics implements MetricSource {
   read(): Measurement[] {
     const { topic, partitions, ...status } = this.#status();
     const attributes = destinationAttributes({ topic, subscription: this.#label });
-    // The status decreases when messages are recovered, but a counter must not.
-    this.#maxMissed = Math.max(this.#maxMissed, status.missed);
     return [
       { name: "redelivered", value: this.redelivered, attributes },
-      { name: "missed", value: this.#maxMissed, attributes },
-      ...(["setAside", "deadLettered", "dropped", "duplicates"] as const).map(
+      ...(["missed", "setAside", "deadLettered", "dropped", "duplicates"] as const).map(
         (name): Measurement => ({ name, value: status[name], attributes }),
       ),
       {

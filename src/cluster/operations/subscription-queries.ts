@@ -19,8 +19,6 @@ const unsupportedStatuses: readonly (number | undefined)[] = [
  * Whether a consumer of the subscription has an open stream. Use this on Danube 0.17 or later, where HealthCheck
  * returns OK for every known consumer. `target` must be the topic's owner. Resolves with `undefined` if the broker does
  * not report connected consumers. Rejects with `CallFailure` if no broker responds.
- *
- * @param isConfirmed Whether a lookup has just shown that `target` has the topic loaded. Saves a second lookup.
  */
 export async function hasConnectedConsumer(
   brokers: BrokerClient,
@@ -28,11 +26,8 @@ export async function hasConnectedConsumer(
   topic: string,
   subscription: string,
   options: CallOptions,
-  isConfirmed = false,
 ): Promise<boolean | undefined> {
-  const query: RpcInvoker = isConfirmed
-    ? (rpc, request) => brokers.unary(target, rpc, request, options)
-    : createLogInvoker(brokers, target, topic, options);
+  const query = createLogInvoker(brokers, target, topic, options);
   const response = await ignoreUnsupported(query(explainConsumerStall, { topic, subscription }));
   return response && hasConsumers(toDiagnosis(response, subscription));
 }

@@ -18,12 +18,6 @@ export class LogPosition {
     }
   }
 
-  clone(): LogPosition {
-    const copy = Object.assign(new LogPosition(), this);
-    copy.#maxPublishTime = this.#maxPublishTime;
-    return copy;
-  }
-
   /** Whether the message reuses an offset. A redelivery does not, because it was published earlier. */
   isInNewLog(message: DeliveredMessage): boolean {
     return offsetOf(message) <= this.offset && message.publishTime > this.#maxPublishTime;

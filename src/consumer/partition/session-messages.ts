@@ -1,5 +1,4 @@
 import { isSingleConsumer } from "../../wire/subscription-type.ts";
-import { offsetOf } from "../delivery.ts";
 import { continueIfExpired } from "../jobs/expired-jobs.ts";
 import type { ConsumerStream } from "./consumer-stream.ts";
 import type { DispatchDetector } from "./dispatch-detector.ts";
@@ -7,8 +6,6 @@ import { reportIfDropped } from "./dropped-messages.ts";
 import type { SessionView } from "./interfaces.ts";
 import { createLeases, defaultAckTimeoutMs } from "./leases.ts";
 import { Ledger, type LedgerListener } from "./ledger.ts";
-import { LossThrottle, republishAdvice } from "./loss-reports.ts";
-import { type GapListener, OffsetGaps } from "./offset-gaps.ts";
 
 type MessageState = NonNullable<SessionView["messages"]>;
 
@@ -18,25 +15,6 @@ export function createMessageState(session: SessionView, detector: DispatchDetec
   const { topicName, type, listener, ackTimeoutMs = defaultAckTimeoutMs } = options;
   const stream = () => session.stream as ConsumerStream;
 
-  let isLossUncertain = false;
-  const losses = new LossThrottle((loss) => {
-    const caveat = isLossUncertain ? "unless another replica took over while this one was disconnected, " : "";
-    isLossUncertain = false;
-    const problem = `${caveat}the broker skipped ${loss.count} message(s) of subscription ${options.subscription} on ${topicName}`;
-    driver.events.warn(
-      "MESSAGES_MISSED",
-      `${problem} (they may have expired or been canceled); ${republishAdvice(loss)}`,
-    );
-  });
-  const gapListener: GapListener = {
-    onMissed(loss, isUncertain) {
-      isLossUncertain ||= isUncertain;
-      listener.onEvent?.({ type: "missed", count: loss.count });
-      losses.add(loss);
-    },
-    onRecovered: (count) => listener.onEvent?.({ type: "missed", count: -count }),
-  };
-  const gaps = isSingleConsumer(type) ? new OffsetGaps(gapListener) : undefined;
   const leases = createLeases({
     ackTimeoutMs,
     async extend({ message }, ms) {
@@ -61,7 +39,6 @@ export function createMessageState(session: SessionView, detector: DispatchDetec
   });
   const ledgerListener: LedgerListener = {
     onDelivery(delivery) {
-      gaps?.record(offsetOf(delivery.message), delivery.message.publishTime, ledger.windowSize());
       if (ledger.isBufferFull() && ledger.dispatch === "reliable") {
         const problem = `paused reading from ${topicName}: 64 MiB of messages are waiting to be handled`;
         driver.events.warn(
@@ -84,5 +61,5 @@ export function createMessageState(session: SessionView, detector: DispatchDetec
     onCapacity: (bytes) => stream().call?.release(bytes),
   };
   const ledger = new Ledger(options, ledgerListener, detector);
-  return { ledger, leases, gaps, losses };
+  return { ledger, leases };
 }

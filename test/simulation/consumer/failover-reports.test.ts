@@ -1,30 +1,20 @@
 import { describe, expect } from "vitest";
 import type { SubscribeOptions } from "../../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
-import { denied, setUp } from "../fixture.ts";
+import { denied, failoverMs, setUp } from "../fixture.ts";
 import { epochMs } from "../harness/clock.ts";
 import { scenario } from "../harness/scenario.ts";
-import type { Simulation } from "../harness/simulation.ts";
+import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const losesLog: BrokerFault[] = ["killed-broker-loses-log", "cursor-is-stored-late"];
 
 /** A consumer that has handled 30 messages from broker 1, with a cursor stored after the 21st. */
-async function start(
-  sim: Simulation,
-  options: BrokerOptions,
-  consumer: Partial<SubscribeOptions> = {},
-  hasAdmin = false,
-) {
-  const { admin, cluster, app, danube } = await setUp(sim, {
-    generation: "0.15",
-    brokers: 3,
-    failoverMs: 5_000,
-    ...options,
-  });
+async function start(sim: Simulation, options: BrokerOptions, consumer: Partial<SubscribeOptions> = {}) {
+  const { cluster, app, danube } = await setUp(sim, { brokers: 3, failoverMs: 5_000, ...options });
   await cluster.createTopic(topic);
   await cluster.moveTopic(topic, 1);
-  const orders = await danube.subscribe({ topic, subscription: "billing", ...consumer, ...(hasAdmin && { admin }) });
+  const orders = await danube.subscribe({ topic, subscription: "billing", ...consumer });
   const unhandled = new Map<string, number>();
   void orders.run(({ text }) => unhandled.delete(text()));
   const { send } = await sim.spawn().connect().createProducer({ topic });
@@ -51,6 +41,13 @@ async function start(
   }
 
   return { cluster, app, danube, orders, publish, reports, unhandled, expectCovered };
+}
+
+/** Leaves the consumers only `Lookup` and `Consume`. */
+function denyManageTopic(cluster: SimulatedCluster): void {
+  for (const rpc of ["GetTopicTimeRange", "ExplainConsumerStall", "DescribeTopic"] as const) {
+    cluster.fault({ rpc, ...denied, times: 1e9 });
+  }
 }
 
 describe.each([false, true])("proxy: %s", (proxy) => {
@@ -92,32 +89,94 @@ describe.each([false, true])("proxy: %s", (proxy) => {
   });
 });
 
-scenario.slow.each(["shared", "exclusive", "key-shared"] as const)(
-  "restart-redelivers-old-log: contiguous offsets do not hide the loss of a %s consumer",
-  async (sim, type) => {
-    const faults: BrokerFault[] = [...losesLog, "restart-redelivers-old-log"];
-    const { cluster, publish, unhandled, expectCovered } = await start(sim, { faults }, { type });
-    await cluster.kill(1);
-    await cluster.restart(1);
-    await sim.sleep(10_000);
-    await publish(40);
-    await sim.sleep(1_000);
-    expect(unhandled.size).toBe(30);
-    expectCovered();
+describe.each(["shared", "exclusive", "failover", "key-shared"] as const)(
+  "without ManageTopic, a %s consumer",
+  (type) => {
+    async function startDenied(sim: Simulation) {
+      const fixture = await start(sim, { faults: losesLog, failoverMs }, { type });
+      denyManageTopic(fixture.cluster);
+      return fixture;
+    }
+
+    scenario.slow("reports a crash", async (sim) => {
+      const { cluster, publish, expectCovered } = await startDenied(sim);
+      await cluster.kill(1);
+      await sim.sleep(failoverMs + 10_000);
+      await publish(40);
+      await sim.sleep(1_000);
+      expectCovered();
+    });
+
+    scenario("does not report a restart", async (sim) => {
+      const { cluster, publish, reports, unhandled } = await startDenied(sim);
+      await cluster.kill(1);
+      await sim.sleep(20_000);
+      await cluster.restart(1);
+      await publish(10);
+      await sim.sleep(10_000);
+      expect([unhandled.size, reports()]).toEqual([0, []]);
+    });
+
+    scenario.slow.each([0, 5, 20, 100])(
+      "does not report a broker that exits %i ms after a handover",
+      async (sim, ms) => {
+        const { cluster, app, publish, reports, unhandled } = await startDenied(sim);
+        app.link.shape({ rttMs: 8 });
+        await cluster.moveTopic(topic, 2);
+        await sim.sleep(ms + 5);
+        await cluster.kill(1);
+        await publish(10);
+        await sim.sleep(20_000);
+        expect([unhandled.size, reports()]).toEqual([0, []]);
+      },
+    );
+
+    scenario.slow("reports a crash of the new owner that it has not reached yet", async (sim) => {
+      const { cluster, reports } = await startDenied(sim);
+      const endFault = cluster.fault({ rpc: "Subscribe", code: 14, times: 1e9 });
+      await cluster.moveTopic(topic, 2);
+      await sim.sleep(2_000);
+      await cluster.kill(2);
+      endFault();
+      await sim.sleep(failoverMs + 10_000);
+      expect(reports()).toHaveLength(1);
+    });
+
+    scenario.slow("does not report a connection loss that outlasts its consumer", async (sim) => {
+      const { app, publish, reports, unhandled } = await startDenied(sim);
+      const end = app.link.hang();
+      app.link.reset();
+      await publish(10);
+      await sim.sleep(90_000);
+      end();
+      await sim.sleep(30_000);
+      expect([unhandled.size, reports()]).toEqual([0, []]);
+    });
+
+    scenario("does not report expired messages, even beside a move", async (sim) => {
+      const { cluster, orders, publish, reports } = await startDenied(sim);
+      const { send } = await sim.spawn().connect().createProducer({ topic });
+      const expire = () => Promise.all([1, 2, 3].map(() => send("expired", { ttlMs: 1_000, key: "k" })));
+      await orders.stop();
+      await publish(12);
+      await expire();
+      await publish(1);
+      await expire();
+      await cluster.moveTopic(topic, 2);
+      await expire();
+      await publish(1);
+      await sim.sleep(5_000);
+      const { handled } = await orders.run(() => {}, { forMs: 5_000 });
+      expect([handled, orders.status().missed, reports()]).toEqual([14, 0, []]);
+    });
   },
 );
 
 scenario.slow.each([
-  ["0.23", "a log that has survived", 0],
-  ["0.23", "no permission to check the log", 2],
-  ["0.17", "a new log that is longer than the old one", 1],
-  ["0.15", "a log that has survived", 2],
-] as const)("Danube %s with %s gives %i reports", async (sim, generation, situation, count) => {
-  const faults = generation === "0.17" ? losesLog : [];
-  const { cluster, app, publish, reports } = await start(sim, { generation, faults });
-  if (situation.startsWith("no permission")) {
-    cluster.fault({ rpc: "GetTopicTimeRange", ...denied });
-  }
+  ["a log that has survived", [], 0],
+  ["a new log that is longer than the old one", losesLog, 1],
+] as const)("a new owner with %s", async (sim, _, faults, count) => {
+  const { cluster, app, publish, reports } = await start(sim, { faults });
   app.pause();
   await cluster.kill(1);
   await publish(50);
@@ -128,50 +187,55 @@ scenario.slow.each([
   expect(reports().length).toBe(count);
 });
 
-scenario.slow.each([
-  ["0.23", "has always been empty", 0],
-  ["0.17", "has lost its log", 1],
-] as const)(
-  "on Danube %s, a consumer without messages whose topic %s gives %i reports",
-  async (sim, generation, _, count) => {
-    const { cluster, app, danube } = await setUp(sim, { generation, faults: generation, brokers: 3 });
-    await cluster.createTopic(topic);
-    const earlier = await danube.subscribe({ topic, subscription: "billing" });
-    for (let i = 0; i < 5 * count; i++) {
-      await Promise.all([cluster.publish(topic, "old"), earlier.run(() => {}, { limit: 1 })]);
+scenario.slow.each([true, false])(
+  "a former owner without its log is reported (ManageTopic: %s)",
+  async (sim, canQuery) => {
+    const { cluster, app, publish, expectCovered } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+    if (!canQuery) {
+      denyManageTopic(cluster);
     }
-    await earlier.close();
-    await cluster.moveTopic(topic, 0);
-    await cluster.moveTopic(topic, 1);
-    void (await danube.subscribe({ topic, subscription: "billing" })).run(() => {});
+    app.pause();
     await cluster.kill(1);
-    await sim.sleep(60_000);
-    await cluster.publish(topic, "new");
-    await sim.sleep(15_000);
-    expect(app.warnings("BACKLOG_SUSPECT")).toHaveLength(count);
+    await sim.sleep(6_000);
+    await cluster.restart(1);
+    await cluster.moveTopic(topic, 1);
+    app.resume();
+    await sim.sleep(10_000);
+    expect(app.warnings("BACKLOG_SUSPECT")).toHaveLength(canQuery ? 1 : 0);
+    await publish(40);
+    await sim.sleep(1_000);
+    expectCovered();
   },
 );
 
+scenario.slow.each([
+  ["has always been empty", 0],
+  ["has lost its log", 1],
+] as const)("a consumer without messages whose topic %s gives %i reports", async (sim, _, count) => {
+  const { cluster, app, danube } = await setUp(sim, { faults: losesLog, brokers: 3 });
+  await cluster.createTopic(topic);
+  await cluster.moveTopic(topic, 1);
+  const earlier = await danube.subscribe({ topic, subscription: "billing" });
+  for (let i = 0; i < 5 * count; i++) {
+    await Promise.all([cluster.publish(topic, "old"), earlier.run(() => {}, { limit: 1 })]);
+  }
+  await earlier.close();
+  void (await danube.subscribe({ topic, subscription: "billing" })).run(() => {});
+  await cluster.kill(1);
+  await sim.sleep(60_000);
+  await cluster.publish(topic, "new");
+  await sim.sleep(15_000);
+  expect(app.warnings("BACKLOG_SUSPECT")).toHaveLength(count);
+});
+
 scenario.slow("a non-reliable topic has no log to lose", async (sim) => {
-  const { cluster, app, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
+  const { cluster, app, danube } = await setUp(sim, { brokers: 3 });
   await cluster.createTopic(topic, { dispatch: "non-reliable" });
   await cluster.moveTopic(topic, 1);
   await danube.subscribe({ topic, subscription: "billing" });
   await cluster.kill(1);
   await sim.sleep(10_000);
   expect(app.warnings("BACKLOG_SUSPECT")).toEqual([]);
-});
-
-scenario.slow("an idle key-shared consumer keeps its name on a slow link", async (sim) => {
-  const faults: BrokerFault[] = ["key-shared-loses-messages", "key-shared-name-expires", "key-shared-redelivers-late"];
-  const { app, publish, unhandled } = await start(sim, { faults }, { type: "key-shared" });
-  app.link.shape({ rttMs: 2_000 });
-  for (let i = 0; i < 10; i++) {
-    await sim.sleep(6_000);
-    await publish(5);
-  }
-  await sim.sleep(10_000);
-  expect([...unhandled.keys()]).toEqual([]);
 });
 
 scenario.slow("an acknowledgement that is never confirmed is reported once", async (sim) => {
@@ -184,48 +248,19 @@ scenario.slow("an acknowledgement that is never confirmed is reported once", asy
   ]);
 });
 
-scenario.slow.each([false, true])(
-  "log-continues-after-upload: history is not counted as lost (admin: %s)",
-  async (sim, hasAdmin) => {
-    const faults: BrokerFault[] = [...losesLog, "log-continues-after-upload"];
-    const { cluster, orders, publish, unhandled, expectCovered } = await start(
-      sim,
-      { faults },
-      { type: "exclusive" },
-      hasAdmin,
-    );
-    await cluster.moveTopic(topic, 2);
-    await sim.sleep(20_000);
-    await publish(4);
-    await sim.sleep(11_000);
-    await publish(3);
-    await cluster.kill(2);
-    await sim.sleep(12_000);
-    await publish(3);
-    await sim.sleep(60_000);
-    await publish(7);
-    await sim.sleep(1_000);
-    expect([unhandled.size, orders.status().missed]).toEqual([hasAdmin ? 0 : 5, 0]);
-    if (!hasAdmin) {
-      expectCovered();
-    }
-  },
-);
-
-scenario.slow.each([
-  [10, 1],
-  [40, 0],
-] as const)(
-  "after a redelivery of the old log, %i new messages give %i stall warnings",
-  async (sim, count, warnings) => {
-    const { cluster, app, publish } = await start(sim, { faults: [...losesLog, "restart-redelivers-old-log"] });
-    await cluster.restart(1);
-    await sim.sleep(5_000);
-    await publish(count);
-    await sim.sleep(30_000);
-    expect(app.warnings("SUBSCRIPTION_SUSPECT")).toHaveLength(warnings);
-  },
-);
+scenario.slow("the messages that an earlier move has exported are not counted as lost", async (sim) => {
+  const { cluster, orders, publish, expectCovered } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+  await cluster.moveTopic(topic, 2);
+  await sim.sleep(20_000);
+  await publish(4);
+  await sim.sleep(11_000);
+  await cluster.kill(2);
+  await sim.sleep(12_000);
+  await publish(10);
+  await sim.sleep(1_000);
+  expect(orders.status().missed).toBe(0);
+  expectCovered();
+});
 
 scenario.slow.each([
   ["a planned restart", 0, 0],
@@ -234,7 +269,11 @@ scenario.slow.each([
 ] as const)(
   "after %s, a standby gives %i reports, and %i in total once it receives messages",
   async (sim, event, first, total) => {
-    const { cluster, orders, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+    const { cluster, orders, publish, reports } = await start(
+      sim,
+      { faults: losesLog, failoverMs },
+      { type: "exclusive" },
+    );
     const active = await sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
     void active.run(() => {});
     await sim.sleep(30_000);
@@ -243,8 +282,9 @@ scenario.slow.each([
       await (event === "a planned restart" ? cluster.moveTopic(topic, 2) : active.close());
       await sim.sleep(1_500);
     }
+    denyManageTopic(cluster);
     await cluster.kill(1);
-    await sim.sleep(40_000);
+    await sim.sleep(60_000);
     expect(reports()).toHaveLength(first);
     await publish(40);
     await active.close();
@@ -256,7 +296,7 @@ scenario.slow.each([
 );
 
 scenario.slow("a standby reports a crash between the active consumer's exit and its replacement", async (sim) => {
-  const { cluster, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+  const { cluster, publish, reports } = await start(sim, { faults: losesLog, failoverMs }, { type: "exclusive" });
   const subscribe = () => sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
   const active = await subscribe();
   await sim.sleep(30_000);
@@ -269,38 +309,18 @@ scenario.slow("a standby reports a crash between the active consumer's exit and 
   expect(reports()).toHaveLength(1);
 });
 
-scenario.slow(
-  "a message that was sent during the outage shows that a quiet subscription is not stalled",
-  async (sim) => {
-    const { cluster, app, publish, unhandled } = await start(sim, {});
-    await cluster.kill(1);
-    await sim.sleep(1_000);
-    await publish(1);
-    await sim.sleep(60_000);
-    expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
-  },
-);
-
 scenario.slow("a standby reports a crash of the new owner if no other consumer has followed the move", async (sim) => {
-  const { cluster, publish, reports } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+  const { cluster, publish, reports } = await start(sim, { faults: losesLog, failoverMs }, { type: "exclusive" });
   const active = await sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
   await sim.sleep(30_000);
   await active.close();
   await cluster.moveTopic(topic, 2);
   await publish(1);
   await sim.sleep(1_500);
+  denyManageTopic(cluster);
   await cluster.kill(2);
   await sim.sleep(60_000);
   expect(reports()).toHaveLength(1);
-});
-
-scenario("a backlog from a new owner shows that a quiet subscription is not stalled", async (sim) => {
-  const { cluster, app, publish, unhandled } = await start(sim, {});
-  app.link.drop();
-  await publish(3);
-  await cluster.kill(1);
-  await sim.sleep(60_000);
-  expect([unhandled.size, app.warnings("SUBSCRIPTION_SUSPECT")]).toEqual([0, []]);
 });
 
 scenario.slow("the range covers an older message that the consumer has not handled", async (sim) => {

@@ -2,7 +2,7 @@
 
 import { describe, expect } from "vitest";
 import type { Handler, Message, ProducerOptions, SubscribeOptions } from "../../../src/entries/main.ts";
-import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -48,11 +48,11 @@ const parking = (parked: string | undefined): Handler<Uint8Array> =>
 
 describe("handles the messages again", () => {
   scenario.each([
-    ["0.17", undefined, false],
-    ["0.23", 3, false],
-    ["0.23", 3, true],
-  ] as const)("after each seek (%s, partitions: %s, custom IDs: %s)", async (sim, generation, partitions, hasIds) => {
-    const { app, sendAll, runOnce, seek } = await open(sim, { generation }, { partitions });
+    [undefined, false],
+    [3, false],
+    [3, true],
+  ])("after each seek (partitions: %s, custom IDs: %s)", async (sim, partitions, hasIds) => {
+    const { app, sendAll, runOnce, seek } = await open(sim, {}, { partitions });
     await sendAll(hasIds);
     for (let round = 0; round < 3; round++) {
       expect((await runOnce()).toSorted()).toEqual(all);
@@ -92,15 +92,6 @@ describe("handles the messages again", () => {
     expect(await runOnce()).toEqual(all);
   });
 
-  scenario("if the broker does not say whether it can seek", async (sim) => {
-    const { cluster, sendAll, runOnce, seek } = await open(sim);
-    await sendAll();
-    await runOnce();
-    await seek();
-    cluster.fault({ rpc: "ExtendVisibility", code: 14 });
-    expect(await runOnce()).toEqual(all);
-  });
-
   scenario("whichever of two consumers has closed last", async (sim) => {
     const { send, runOnce, seek } = await open(sim);
     const both = Promise.all([runOnce(() => sim.sleep(3_500)), sim.sleep(100).then(() => runOnce())]);
@@ -113,11 +104,10 @@ describe("handles the messages again", () => {
   });
 
   scenario("and two consumers then share what they have handled", async (sim) => {
-    const { cluster, send, sendAll, runOnce, seek } = await open(sim, {}, { partitions: 2 });
+    const { send, sendAll, runOnce, seek } = await open(sim, {}, { partitions: 2 });
     await sendAll(true);
     await runOnce();
     await seek();
-    cluster.fault({ rpc: "ExtendVisibility", delayMs: 300 });
     const both = Promise.all([0, 1].map((share) => runOnce(undefined, { partitions: { share, of: 2 } })));
     await sim.sleep(1_000);
     // The resends go to the other partition.
@@ -307,17 +297,5 @@ describe("discards after a close", () => {
     await runOnce();
     await sendAll(true);
     expect(await runOnce()).toEqual([]);
-  });
-
-  scenario("what a restarted Danube 0.15 redelivers", async (sim) => {
-    const faults: BrokerFault[] = ["killed-broker-loses-log", "cursor-is-stored-late", "restart-redelivers-old-log"];
-    const { cluster, sendAll, runOnce } = await open(sim, { generation: "0.15", brokers: 3, faults });
-    await sim.sleep(11_000);
-    await sendAll();
-    await runOnce();
-    const acks = cluster.calls("Ack");
-    await cluster.restart(ownerOf(cluster, topic));
-    expect(await runOnce()).toEqual([]);
-    expect(cluster.calls("Ack")).toBeGreaterThan(acks);
   });
 });

@@ -11,7 +11,6 @@ import {
   sizeOf,
 } from "../../../src/producer/message.ts";
 import { encodedSize, type MessageAddress, type MessageFields } from "../../../src/producer/message-encoder.ts";
-import { defaultSchema, int64 } from "../../../src/schema/primitives.ts";
 import { utf8Length } from "../../../src/wire/bytes.ts";
 import { check, choices } from "../../support/property.ts";
 import type { Random } from "../../support/random.ts";
@@ -57,7 +56,7 @@ function message(
   destination: MessageAddress = address,
   payload: Uint8Array = new Uint8Array(),
 ): EncodedMessage {
-  return encodeMessage(fields({ payloadLength: payload.length, ...options }), payload, defaultSchema, destination);
+  return encodeMessage(fields({ payloadLength: payload.length, ...options }), payload, destination);
 }
 
 /** Decodes the request as a broker would. */
@@ -196,30 +195,15 @@ describe("readdress", () => {
   const encoded = message({ key: "k" }, address, new Uint8Array([1, 2, 3]));
 
   test("returns the same message if the address is unchanged", () => {
-    expect(readdress(encoded, address, defaultSchema)).toBe(encoded);
+    expect(readdress(encoded, address)).toBe(encoded);
   });
 
   test("updates only the broker address and producer ID", () => {
-    const movedMessage = readdress(encoded, moved, defaultSchema);
+    const movedMessage = readdress(encoded, moved);
     expect(read(movedMessage)).toEqual({
       ...read(encoded),
       msgId: { ...read(encoded).msgId, producerId: 7n, brokerAddr: "http://another:6650" },
     });
-  });
-
-  test("re-encodes the payload with the new broker's codec", () => {
-    const digits = int64("n");
-    const eight = { ...digits, encode: (value: bigint) => Buffer.from(value.toString(16).padStart(16, "0"), "hex") };
-    const number = encodeMessage(fields({ payloadLength: 8 }), eight.encode(12_345n), eight as never, address);
-    const movedMessage = readdress(number, moved, digits as never);
-    expect(new TextDecoder().decode(payloadOf(movedMessage))).toBe("12345");
-    expect([...movedMessage.request.subarray(5)]).toEqual([...referenceEncode(movedMessage)]);
-  });
-
-  test("keeps a payload that its codec cannot decode", () => {
-    const encodeOnly = { encode: () => Uint8Array.of(1) };
-    const original = encodeMessage(fields({ payloadLength: 1 }), encodeOnly.encode(), encodeOnly as never, address);
-    expect([...payloadOf(readdress(original, moved, defaultSchema))]).toEqual([1]);
   });
 });
 

@@ -1,60 +1,90 @@
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { Loss } from "../../../../src/consumer/partition/loss-reports.ts";
-import { OffsetGaps } from "../../../../src/consumer/partition/offset-gaps.ts";
+import { expect, test } from "vitest";
+import { type Gap, OffsetGaps } from "../../../../src/consumer/partition/offset-gaps.ts";
+import type { DeliveredMessage } from "../../../../src/wire/delivered-message.ts";
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+const [oldOwner, newOwner] = ["http://a:6650", "http://b:6650"];
 
-/** Gaps among the first three messages are ignored. By default, messages are published a minute apart. */
-function setUp() {
-  vi.setSystemTime(minutes(1_000));
-  const losses: Loss[] = [];
-  const onRecovered = vi.fn();
-  const gaps = new OffsetGaps({ onMissed: (loss) => losses.push(loss), onRecovered });
-  function receive(offsets: number[], publishTime?: number): void {
-    for (const offset of offsets) {
-      gaps.record(offset, publishTime ?? minutes(offset), 3);
-    }
-  }
-  return { gaps, losses, onRecovered, receive };
+interface Details {
+  ageMs?: number;
+  ttlMs?: number;
+  task?: string;
+  deliveryCount?: number;
 }
 
-const minutes = (count: number) => count * 60_000;
+function start() {
+  const reported: Gap[] = [];
+  const gaps = new OffsetGaps((gap) => reported.push(gap));
+  gaps.onOpen(false);
 
-test.each<[what: string, offsets: number[], counts: number[]]>([
-  ["reports no gap for consecutive offsets", [0, 1, 2, 3, 4, 5], []],
-  ["ignores gaps among messages that another consumer left unacknowledged", [3, 7, 9, 10, 11], []],
-  ["reports missing offsets", [0, 1, 2, 6, 7, 10], [3, 2]],
-  ["reports no gap for reordered messages", [0, 1, 2, 5, 4, 3, 6], []],
-  ["excludes a late message from the missed count", [0, 1, 2, 5, 4], [1]],
-  ["reports no gap when offsets restart from 0", [7, 8, 9, 10, 0, 1, 2], []],
-])("%s", (_, offsets, counts) => {
-  const { losses, receive } = setUp();
-  receive(offsets);
-  vi.advanceTimersByTime(1_000);
-  expect(losses.map(({ count }) => count)).toEqual(counts);
+  /** Receives the offsets from `first` to `last`, which `brokerAddr` has stored. */
+  function receive(first: number, last: number, brokerAddr: string, details: Details = {}): void {
+    const { ageMs = 10_000, ttlMs, task, deliveryCount = 1 } = details;
+    const publishTime = Date.now() - ageMs;
+    const attributes = {
+      ...(ttlMs && { "x-danube-deadline-ms": String(publishTime + ttlMs) }),
+      ...(task && { "x-danube-root-msg-id": task }),
+    };
+    for (let offset = first; offset <= last; offset++) {
+      const msgId = { topicOffset: BigInt(offset), brokerAddr };
+      gaps.onMessage({ msgId, publishTime, attributes, deliveryCount } as DeliveredMessage);
+    }
+  }
+
+  return { gaps, receive, reported, counts: () => reported.map(({ count }) => count) };
+}
+
+test.each<[string, string, Details, Details, number[]]>([
+  ["between two owners", newOwner, {}, {}, [90]],
+  ["among messages that cannot have expired yet", newOwner, { ttlMs: 60_000 }, { ttlMs: 60_000 }, [90]],
+  ["within the log of one owner", oldOwner, {}, {}, []],
+  ["after an expired message", newOwner, { ttlMs: 5_000 }, {}, []],
+  ["before a message with a short time to live", newOwner, {}, { ttlMs: 5_000, ageMs: 1_000 }, []],
+  ["after a task", newOwner, { task: "t" }, {}, []],
+  ["after a redelivery", newOwner, { deliveryCount: 2 }, {}, []],
+  ["before a redelivery", newOwner, {}, { deliveryCount: 2 }, []],
+  ["before messages that are newer than the stream", newOwner, {}, { ageMs: -10_000 }, []],
+])("a gap before a full cache, %s", (_, owner, before, after, expected) => {
+  const { receive, counts } = start();
+  receive(0, 9, oldOwner, before);
+  receive(100, 1_123, owner, after);
+  expect(counts()).toEqual(expected);
 });
 
-test("extends the time range by the send timeout on both sides of the gap", () => {
-  const { losses, receive } = setUp();
-  receive([0, 1, 2, 6]);
-  vi.advanceTimersByTime(1_000);
-  expect(losses).toEqual([{ count: 3, from: minutes(1), to: minutes(7) }]);
+test("a gap before a short backlog is not a loss", () => {
+  const { receive, counts } = start();
+  receive(0, 9, oldOwner);
+  receive(100, 199, newOwner);
+  receive(200, 1_200, newOwner, { ageMs: -10_000 });
+  expect(counts()).toEqual([]);
 });
 
-test("counts a recovered message once, and does not count the messages of a new log", () => {
-  const { onRecovered, receive } = setUp();
-  receive([0, 1, 2, 6]);
-  vi.advanceTimersByTime(1_000);
-  receive([2, 3, 3, 4]);
-  receive([5], Date.now());
-  expect(onRecovered).toHaveBeenCalledTimes(2);
+test.each([
+  [true, 11, [1]],
+  [true, 10, []],
+  [false, 11, []],
+])("a stream that follows a move (%s) and starts at offset %i", (followsMove, first, expected) => {
+  const { gaps, receive, counts } = start();
+  receive(0, 9, oldOwner);
+  gaps.onOpen(followsMove);
+  receive(first, 1_200, newOwner);
+  expect(counts()).toEqual(expected);
 });
 
-test("does not report pending gaps after another consumer takes over", () => {
-  const { gaps, losses, receive } = setUp();
-  receive([0, 1, 2, 5]);
-  gaps.reset();
-  vi.advanceTimersByTime(1_000);
-  expect(losses).toEqual([]);
+test("a new owner that redelivers the old log has not lost it", () => {
+  const { gaps, receive, counts } = start();
+  receive(0, 9, oldOwner);
+  gaps.onOpen(true);
+  receive(5, 9, oldOwner);
+  receive(15, 20, newOwner);
+  expect(counts()).toEqual([]);
+});
+
+test("the range covers the time between the gap's neighbours", () => {
+  const { gaps, receive, reported } = start();
+  receive(0, 0, oldOwner, { ageMs: 600_000 });
+  gaps.onOpen(true);
+  receive(5, 5, newOwner, { ageMs: 300_000 });
+  expect(reported.map(({ from, to }) => [from, to].map((time) => Math.round((Date.now() - time) / 60_000)))).toEqual([
+    [11, 4],
+  ]);
 });
