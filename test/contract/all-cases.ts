@@ -3,6 +3,7 @@ import { bufferReuseCases, interceptedBufferReuseCases } from "./buffer-reuse.ts
 import { cases } from "./cases.ts";
 import { clusterCases } from "./cluster.ts";
 import { acknowledgementCases } from "./consumers/acknowledgements.ts";
+import { closeCases } from "./consumers/close.ts";
 import { deadLetterCases } from "./consumers/dead-letters.ts";
 import { firstDeployCases } from "./consumers/first-deploy.ts";
 import { keySharedCases } from "./consumers/key-shared.ts";
@@ -25,6 +26,7 @@ export const allCases: readonly Case[] = [
   ...moveCases,
   ...subscribedPartitionCases,
   ...keySharedCases,
+  ...closeCases,
   ...positionCases,
   ...taskCases,
   ...plainCallCases,

@@ -65,14 +65,26 @@ export class Membership {
 
   /** Ends the session's stream, and removes its consumer unless another replica may be using it. Never rejects. */
   async leave(): Promise<void> {
-    const { stream, options } = this.#session;
-    // A late Subscribe would recreate a temporary subscription after its deletion.
-    const joining = this.#joining && (options.isTemporary ? this.#joining : waitFor(this.#joining, closeTimeoutMs));
+    const { stream } = this.#session;
+    const joining = this.#waitForJoin();
     if (stream && this.#mayRemove(stream)) {
       await withTimeLimit(closeTimeoutMs, (limit) => this.#withLock(limit, () => this.#endAndRemove(stream, limit)));
     }
     stream?.end({ kind: "ended" });
     await joining;
+  }
+
+  /** Gives an aborted attempt the time to remove its consumer. */
+  #waitForJoin(): Promise<unknown> | undefined {
+    // A late Subscribe would recreate a temporary subscription after its deletion.
+    if (!this.#joining || this.#session.options.isTemporary) {
+      return this.#joining;
+    }
+    return this.#isBrokerDown() ? undefined : waitFor(this.#joining, closeTimeoutMs);
+  }
+
+  #isBrokerDown(): boolean {
+    return this.#session.outage()?.error !== undefined;
   }
 
   async #endAndRemove(stream: ConsumerStream, signal: AbortSignal): Promise<void> {
@@ -86,11 +98,10 @@ export class Membership {
   }
 
   #mayRemove(stream: ConsumerStream): boolean {
-    const { driver, options } = this.#session;
-    if (driver.livenessOf(stream.owner).current()?.failure) {
+    if (this.#isBrokerDown()) {
       return false;
     }
-    return options.isNameUnique
+    return this.#session.options.isNameUnique
       ? !stream.result || stream.result.kind === "resubscribe"
       : !stream.result && !stream.call?.isConnectionReplaced();
   }

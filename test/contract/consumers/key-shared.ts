@@ -7,18 +7,8 @@ type Dispatch = "reliable" | "non-reliable";
 
 interface KeySharedFixture {
   subscribe(options?: Partial<SubscribeOptions>): Promise<Subscription>;
-  /**
-   * Sends filler messages until each consumer of a non-reliable topic has two, which reveal the dispatch. Until then, an
-   * idle consumer resubscribes after 4 s, and the broker may drop a message meanwhile.
-   */
-  warmUp(consumers: readonly Subscription[]): Promise<void>;
   /** Sends one message per key, sequentially. The text of each is its key and its index. */
   sendAll(keys: readonly string[]): Promise<string[]>;
-  /**
-   * Sends filler messages until `done` settles, because real brokers hold back the last messages of an idle topic until
-   * the next one is published.
-   */
-  publishUntil(done: Promise<unknown>): Promise<void>;
 }
 
 async function keyed(
@@ -32,31 +22,12 @@ async function keyed(
   return {
     subscribe: (options) =>
       danube.subscribe({ topic: name, subscription: subscription(), type: "key-shared", ...options }),
-    async warmUp(consumers) {
-      const isCold = (consumer: Subscription) => consumer.status().received < 2;
-      for (let i = 0; dispatch === "non-reliable" && consumers.some(isCold); i++) {
-        ok(i < 200, "every consumer to receive messages");
-        await send("", { key: i % 2 === 0 ? `user-${i}` : "bill" });
-      }
-    },
     async sendAll(keys) {
       const texts = keys.map((key, i) => `${key} ${i}`);
       for (const [i, text] of texts.entries()) {
         await send(text, { key: keys[i] });
       }
       return texts;
-    },
-    async publishUntil(done) {
-      let isDone = false;
-      const settled = done.finally(() => {
-        isDone = true;
-      });
-      settled.catch(() => {});
-      for (let i = 0; !isDone; i++) {
-        await new Promise((resolve) => setTimeout(resolve, 50));
-        await send("", { key: `filler ${i % 10}` });
-      }
-      await settled;
     },
   };
 }
@@ -74,23 +45,15 @@ async function until(sent: Promise<unknown>, isDone: () => boolean): Promise<voi
   }
 }
 
-/**
- * Consumes concurrently until all `texts` have arrived. Returns the texts of each consumer, without filler messages.
- */
-async function shares(
-  consumers: readonly Subscription[],
-  texts: readonly string[],
-  publishUntil: KeySharedFixture["publishUntil"],
-) {
+/** Consumes concurrently until all `texts` have arrived. Returns the texts of each consumer. */
+async function shares(consumers: readonly Subscription[], texts: readonly string[], sending: Promise<unknown>) {
   const received: string[][] = consumers.map(() => []);
   let arrived = () => {};
   const all = new Promise<void>((resolve) => (arrived = resolve));
   const runs = consumers.map((consumer, i) =>
     consumer.run(
       ({ text }) => {
-        if (text() !== "") {
-          received[i]?.push(text());
-        }
+        received[i]?.push(text());
         if (new Set(received.flat()).size === texts.length) {
           arrived();
         }
@@ -98,7 +61,7 @@ async function shares(
       { forMs: 20_000 },
     ),
   );
-  await publishUntil(Promise.race([all, Promise.all(runs)]));
+  await Promise.all([sending, Promise.race([all, Promise.all(runs)])]);
   equal(received.flat().sort(), [...texts].sort(), "all messages, each once");
   return received;
 }
@@ -108,12 +71,11 @@ export const keySharedCases: Case[] = [
   ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
     name: `key-shared, ${dispatch}: delivers the messages of a key to one consumer, in order`,
     async run(context: CaseContext) {
-      const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, dispatch);
+      const { subscribe, sendAll } = await keyed(context, dispatch);
       const consumers = [await subscribe(), await subscribe(), await subscribe()];
-      await warmUp(consumers);
       const sending = sendAll(repeated(users, 5));
       const texts = repeated(users, 5).map((key, i) => `${key} ${i}`);
-      const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
+      const received = await shares(consumers, texts, sending);
       for (const user of users) {
         const owners = received.filter((consumerTexts) => consumerTexts.some((text) => keyOf(text) === user));
         const expected = texts.filter((text) => keyOf(text) === user);
@@ -128,15 +90,14 @@ export const keySharedCases: Case[] = [
   ...(["non-reliable", "reliable"] as const).map((dispatch) => ({
     name: `key-shared, ${dispatch}: the "keys" option filters messages by glob pattern`,
     async run(context: CaseContext) {
-      const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, dispatch);
+      const { subscribe, sendAll } = await keyed(context, dispatch);
       const others = await subscribe({ keys: ["order-?", "bill", "caf??"] });
       const consumers = [await subscribe({ keys: ["user-*"] }), others];
-      await warmUp(consumers);
       // "é" is two bytes in UTF-8.
       const keys = ["user-1", "order-1", "user-22", "order-22", "bill", "bills", "order-é", "café", "order-2"];
       const expected = ["user-1 0", "order-1 1", "user-22 2", "bill 4", "café 7", "order-2 8"];
       const sending = sendAll(keys);
-      const received = await shares(consumers, expected, (done) => publishUntil(Promise.all([done, sending])));
+      const received = await shares(consumers, expected, sending);
       equal(
         received.map((consumerTexts) => consumerTexts.sort()),
         [
@@ -149,24 +110,23 @@ export const keySharedCases: Case[] = [
   {
     name: "key-shared: an unfiltered consumer receives the messages that match no key filter",
     async run(context) {
-      const { subscribe, warmUp, sendAll, publishUntil } = await keyed(context, "non-reliable");
+      const { subscribe, sendAll } = await keyed(context, "non-reliable");
       const consumers = [await subscribe({ keys: ["user-*"] }), await subscribe()];
-      await warmUp(consumers);
       const keys = ["order-1", "order-2", ...users];
       const sending = sendAll(keys);
       const texts = keys.map((key, i) => `${key} ${i}`);
-      const [userTexts = []] = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
+      const [userTexts = []] = await shares(consumers, texts, sending);
       ok(!userTexts.some((text) => text.startsWith("order")), `users only, got ${userTexts}`);
     },
   },
   {
     name: "key-shared, partitioned: delivers the messages of a key to one consumer, in order",
     async run(context) {
-      const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable", 3);
+      const { subscribe, sendAll } = await keyed(context, "reliable", 3);
       const consumers = [await subscribe(), await subscribe()];
       const sending = sendAll(repeated(users, 3));
       const texts = repeated(users, 3).map((key, i) => `${key} ${i}`);
-      const received = await shares(consumers, texts, (done) => publishUntil(Promise.all([done, sending])));
+      const received = await shares(consumers, texts, sending);
       for (const user of users) {
         const owners = received.filter((consumerTexts) => consumerTexts.some((text) => keyOf(text) === user));
         const expected = texts.filter((text) => keyOf(text) === user);
@@ -181,12 +141,12 @@ export const keySharedCases: Case[] = [
   {
     name: "key-shared: assigns keys to a joining consumer without losing messages",
     async run(context) {
-      const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable");
+      const { subscribe, sendAll } = await keyed(context, "reliable");
       const handled: string[] = [];
       const first = await subscribe();
       const runs = [first.run(({ text }) => void handled.push(text()), { forMs: 120_000 })];
       const before = sendAll(users);
-      await publishUntil(until(before, () => users.every((user, i) => handled.includes(`${user} ${i}`))));
+      await until(before, () => users.every((user, i) => handled.includes(`${user} ${i}`)));
       const second = await subscribe();
       let secondCount = 0;
       const handle = ({ text }: Message) => {
@@ -196,26 +156,25 @@ export const keySharedCases: Case[] = [
       runs.push(second.run(handle, { forMs: 120_000 }));
       const keys = Array.from({ length: 30 }, (_, i) => `order-${i}`);
       const after = sendAll(keys);
-      await publishUntil(until(after, () => keys.every((key, i) => handled.includes(`${key} ${i}`))));
+      await until(after, () => keys.every((key, i) => handled.includes(`${key} ${i}`)));
       ok(secondCount > 0, "the second consumer to receive messages");
       first.stop();
       second.stop();
       await Promise.all(runs);
-      const texts = handled.filter((text) => text !== "");
-      equal(texts.length, users.length + keys.length, "each once");
+      equal(handled.length, users.length + keys.length, "each once");
     },
   },
   {
     name: "key-shared: redelivers a nacked message before later messages with the same key",
     async run(context) {
-      const { subscribe, sendAll, publishUntil } = await keyed(context, "reliable");
+      const { subscribe, sendAll } = await keyed(context, "reliable");
       const consumer = await subscribe();
       const handled: string[] = [];
       const done = consumer.run(
         (message) => {
           if (message.text() === "bad 0" && message.attempt < 3) {
             message.nack({ delayMs: 200 });
-          } else if (message.text() !== "") {
+          } else {
             handled.push(message.text());
           }
           if (handled.length === 5) {
@@ -225,7 +184,7 @@ export const keySharedCases: Case[] = [
         { concurrency: 4, forMs: 20_000 },
       );
       const sending = sendAll(["bad", "good", "bad", "good", "fine"]);
-      await publishUntil(Promise.all([done, sending]));
+      await Promise.all([done, sending]);
       equal(
         handled.filter((text) => keyOf(text) === "bad"),
         ["bad 0", "bad 2"],

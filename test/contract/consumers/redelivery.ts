@@ -129,9 +129,7 @@ export const redeliveryCases: Case[] = [
       const [dead, { subscriptions }] = [context.topic("dead"), context.admin()];
       await context.connect().createProducer({ topic: dead, dispatch: "reliable" });
       const letters = await context.connect().subscribe({ topic: dead, subscription: context.subscription("dead") });
-      // In a cluster, Danube 0.15.1 and earlier may lose a dead letter by sending it to the wrong broker.
-      const policies = context.urls.length > 1 ? (["drop"] as const) : (["drop", "dead-letter"] as const);
-      for (const poisonPolicy of policies) {
+      for (const poisonPolicy of ["drop", "dead-letter"] as const) {
         const { subscribe, sendAll } = await reliableTopic(context, poisonPolicy);
         await subscriptions.setFailurePolicy(context.topic(poisonPolicy), context.subscription(poisonPolicy), {
           ...{ ackTimeoutMs: 500, baseRedeliveryDelayMs: 50, backoffStrategy: "fixed", maxRedeliveryCount: 1 },

@@ -86,7 +86,7 @@ export const subscriptionCases: Case[] = [
       const sent: [label: string, schema: Schema<unknown>, values: unknown[]][] = [
         ["text", text(subject("text")) as Schema<unknown>, ["Grüße", ""]],
         ["json", json(subject("json")), [{ id: 1 }, "text", null]],
-        // An eight-digit number is as long as the binary encoding that Danube 0.6 or later uses.
+        // An eight-digit number is as long as the binary encoding, which is read too.
         ["int64", int64(subject("int64")) as Schema<unknown>, integers],
       ];
       for (const [label, schema, values] of sent) {

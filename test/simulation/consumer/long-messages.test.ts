@@ -13,7 +13,7 @@ const dead = "/default/dead-reports";
 const names = { topic, subscription: "printer", name: "printer" };
 const durationMs = 120_000;
 
-async function start(sim: Simulation, generation: policy: Partial<FailurePolicy> = {}) {
+async function start(sim: Simulation, policy: Partial<FailurePolicy> = {}) {
   const { cluster, app, danube, admin } = await setUp(sim);
   await cluster.createTopic(topic);
   await cluster.createTopic(dead);

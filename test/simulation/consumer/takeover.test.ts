@@ -25,7 +25,7 @@ async function startReplica(sim: Simulation, handlerMs: number) {
 }
 
 /** Starts a standby and an active replica. */
-async function start(sim: Simulation, generation: hasPermission: boolean, handlerMs = 10) {
+async function start(sim: Simulation, hasPermission: boolean, handlerMs = 10) {
   const cluster = await sim.startCluster();
   await cluster.createTopic(topic);
   if (!hasPermission) {
