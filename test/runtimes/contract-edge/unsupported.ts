@@ -4,7 +4,6 @@ import { bufferReuseCases, interceptedBufferReuseCases } from "../../contract/bu
 import { cases } from "../../contract/cases.ts";
 import { compatibilityCases } from "../../contract/compatibility.ts";
 import type { Case } from "../../contract/fixture.ts";
-import { protocolCases } from "../../contract/protocol.ts";
 import { registryCallCases, registryCases } from "../../contract/registry.ts";
 import { schemaOfTopicCases } from "../../contract/schema-of-topic.ts";
 import { schemaPolicyCases } from "../../contract/schema-policy.ts";
@@ -53,9 +52,9 @@ const small: readonly Limitation[] = [
       .map(({ name }) => name),
   },
   {
-    reason: "the publish-only build supports neither interceptors nor Danube 0.5 and earlier",
+    reason: "the publish-only build has no interceptors",
     fails: /(edge|web)\/full/,
-    cases: namesOf(protocolCases, interceptedBufferReuseCases),
+    cases: namesOf(interceptedBufferReuseCases),
   },
 ];
 

@@ -15,7 +15,7 @@ beforeEach(() => void vi.useFakeTimers({ now: start }));
 afterEach(() => void vi.useRealTimers());
 
 function setUp(source: TokenSource | undefined, allowInsecure = false) {
-  const { authorization, handleRejection, redact, format } = createCredentials(
+  const { authorization, handleRejection, redact } = createCredentials(
     source === undefined ? undefined : toTokenProvider(source),
     {
       allowInsecure,
@@ -26,7 +26,7 @@ function setUp(source: TokenSource | undefined, allowInsecure = false) {
     const result = authorization(target);
     return typeof result === "function" ? result(new AbortController().signal) : result;
   };
-  return { authorization: get, refused: handleRejection, hide: redact, format };
+  return { authorization: get, refused: handleRejection, hide: redact };
 }
 
 /** A token function that returns t1, t2, …, each valid for `validMs`. */
@@ -151,18 +151,6 @@ describe("handleRejection()", () => {
   test("requests no retry with the same static token", async () => {
     const { authorization, refused } = setUp("abc");
     expect(refused((await authorization(url)) as string, 1)).toBe(false);
-  });
-
-  test("changes the format only when the other one has been accepted", async () => {
-    const { authorization, refused, format } = setUp("abc");
-    const header = (await authorization(url)) as string;
-    expect(format.alternativeTo(header, "Unauthorized")).toBe("abc");
-    expect(await authorization(url)).toBe("Bearer abc");
-    format.onAccepted("abc");
-    // A late rejection neither switches the format back nor allows unlimited retries.
-    expect([1, 2].map((times) => refused(header, times))).toEqual([true, false]);
-    expect(await authorization(url)).toBe("abc");
-    expect(format.alternativeTo("abc", "Unauthorized")).toBe("Bearer abc");
   });
 
   test("stops retrying after one token refresh", async () => {

@@ -63,7 +63,6 @@ describe("other calls and partial error messages", () => {
     ["CreateProducer", Code.Internal, "buffer underflow", "PROTOCOL", "fail"],
     ["CreateProducer", Code.Internal, "invalid tag value: 0", "PROTOCOL", "fail"],
     ["CreateProducer", Code.Internal, "invalid varint", "PROTOCOL", "fail"],
-    ["SendMessage", Code.PermissionDenied, "Unable to publish the message: Topic /default/a not found in worker 3", "UNAVAILABLE", "locate"],
     ["SendMessage", Code.NotFound, "what is this", "UNAVAILABLE", "health-check"],
     ["RegisterSchema", Code.Internal, "raft propose failed: leader unknown (election in progress?)", "UNAVAILABLE", "locate"],
     ["DeleteSchemaVersion", Code.Internal, "metadata store: Unknown error occurred: connect to leader failed: transport error", "UNAVAILABLE", "locate"],
@@ -274,13 +273,6 @@ describe("error classification", () => {
     const { error } = classify("SendMessage", failure);
     expect(error.message).toBe(`SendMessage for ${topic}: The producer with id 7 does not exist`);
     expect(error.cause).toBe(failure);
-    const denied = status(Code.PermissionDenied, "no binding grants Consume on Cluster for service_account:app");
-    expect(classify("ReceiveMessages", denied).error).toMatchObject({
-      message: expect.stringMatching(
-        /service_account:app; subscribing requires the Consume permission on the whole cluster/,
-      ),
-      cause: denied,
-    });
   });
 
   test("returns a non-retryable DanubeError unchanged", () => {

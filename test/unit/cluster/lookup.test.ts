@@ -1,9 +1,8 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { NewTopics } from "../../../src/cluster/routing/new-topics.ts";
 import { CallFailure } from "../../../src/entries/main.ts";
 import { trackPromise } from "../../support/outcomes.ts";
-import { connectTo, type FakeBroker, type FoundTopic, notFound, redirectTo } from "./lookup-script.ts";
+import { connectTo, type FakeBroker, notFound, redirectTo } from "./lookup-script.ts";
 import { a, b, c, fails, lookupAmong, respondWith, topic } from "./lookups.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -105,7 +104,7 @@ describe("Connect responses", () => {
     expect(await find()).toMatchObject({ topic, brokerUrl: "http://broker-1.danube:6650", assigned: true });
   });
 
-  test("falls back to the connect URL when an older broker omits brokerUrl", async () => {
+  test("falls back to the connect URL when a broker omits brokerUrl", async () => {
     const { find } = lookupAmong({ [a]: respondWith(connectTo("x:6650", { brokerUrl: "" })) });
     expect((await find()).brokerUrl).toBe("x:6650");
   });
@@ -149,18 +148,6 @@ describe("proxy mode", () => {
       isAuthoritative: true,
     });
     expect(owner.lookups).toEqual([`${a} ${topic}`, `${two} ${topic}`]);
-
-    // The redirect points to the owner of a topic with a similar name.
-    const names = [topic, `${topic}-eu`];
-    const mistaken = lookupAmong({
-      [a]: respondWith(redirectTo("http://proxy:1", viaProxy(one)), names),
-      [one]: respondWith(redirectTo("http://proxy:1", viaProxy(one)), names),
-      [two]: respondWith(connectTo("http://proxy:1", viaProxy(two)), names),
-    });
-    const brokers = [redirectTo("http://proxy:1", viaProxy(one)), connectTo("http://proxy:1", viaProxy(two))];
-    let responseCount = 0;
-    mistaken.brokers[a] = respondWith(() => brokers[responseCount++ % 2] as FoundTopic, names);
-    expect((await mistaken.find()).target.behindProxy).toBe(two);
   });
 
   test("repeats the lookup when a broker behind the proxy is down", async () => {
@@ -284,10 +271,4 @@ test("follows a redirect from TLS to plaintext only with allowInsecure", async (
     );
   expect(await lookup(false).failure()).toMatchObject({ kind: "garbled" });
   expect((await lookup(true).find()).target.url).toBe(c);
-});
-
-test("a topic that was not found has to settle once it appears", async () => {
-  const newTopics = new NewTopics();
-  await lookupAmong({ [a]: respondWith(notFound) }, { newTopics }).find();
-  expect(newTopics.isUnsettled(topic)).toBe(true);
 });

@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { createOwnership, type Owner } from "../../../src/cluster/routing/ownership.ts";
 import { DanubeError } from "../../../src/errors.ts";
 import { createEventLog, type DanubeEvent } from "../../../src/events.ts";
@@ -29,7 +29,6 @@ function setUp() {
       }),
     createEventLog((event) => events.push(event)),
     createSweeper(60_000),
-    () => false,
     isServing,
   );
   /** Runs a lookup that resolves to `owner`. */
@@ -103,6 +102,26 @@ describe("owner()", () => {
     await resolveOwner(ownerAt("http://a"));
     expect(events).toEqual([{ type: "owner-found", topic, url: "http://a", brokerUrl: "http://a/advertised" }]);
   });
+});
+
+test("a topic counts as new for ten seconds after a lookup has found it missing or loading", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const ownership = createOwnership(
+    async (name, _, onLoading) => {
+      if (name === "loading") {
+        onLoading?.();
+      }
+      return ownerAt("http://a", { topic: name, assigned: name !== "missing" });
+    },
+    createEventLog(() => {}),
+    { add() {}, close() {} },
+  );
+  const names = ["missing", "loading", "served"];
+  await Promise.all(names.map((name) => ownership.owner(name)));
+  expect([names.filter(ownership.isNew), ownership.status().length]).toEqual([["missing", "loading"], 2]);
+  vi.advanceTimersByTime(10_000);
+  expect(names.filter(ownership.isNew)).toEqual([]);
 });
 
 describe("invalidate()", () => {

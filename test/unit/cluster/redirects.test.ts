@@ -21,7 +21,8 @@ describe("Redirect responses", () => {
       [b]: respondWith(redirectTo(c)),
       [c]: respondWith(connectTo(c)),
     });
-    expect((await find()).target.url).toBe(c);
+    const [owner] = await Promise.all([find(), vi.advanceTimersByTimeAsync(20)]);
+    expect(owner.target.url).toBe(c);
   });
 
   test("defaults a redirect address to https only if the seed brokers use TLS", async () => {
@@ -128,7 +129,10 @@ describe("an owner that has not loaded the topic", () => {
     [600, "the seed", () => redirectTo(a)],
     [600, "no broker", notFound],
   ])("is found soon after it has loaded it in %i ms, while it names %s", async (loadMs, _, unloaded) => {
-    const { find } = lookupAmong({ [a]: respondWith(redirectTo(c)), [c]: changing(loadMs, unloaded, () => connectTo(c)) });
+    const { find } = lookupAmong({
+      [a]: respondWith(redirectTo(c)),
+      [c]: changing(loadMs, unloaded, () => connectTo(c)),
+    });
     const result = trackPromise(find());
     await vi.advanceTimersByTimeAsync(loadMs - 1);
     expect(result.state).toBe("pending");

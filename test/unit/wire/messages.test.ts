@@ -151,11 +151,8 @@ test("every RPC method matches its protobuf descriptor", () => {
   }
 });
 
-test("interceptors receive the method descriptor for the call's protocol version", () => {
+test("interceptors receive the method descriptor of the call", () => {
   expect(methodOf<DescMethod>(currentWire.createProducer)).toBe(current.ProducerService.method.createProducer);
-  expect(methodOf<DescMethod>(v5Wire.createProducer)).toBe(v5.ProducerService.method.createProducer);
-  expect(methodOf<DescMethod>(v4Wire.createProducer)).toBe(v4.ProducerService.method.createProducer);
-  expect(methodOf<DescMethod>(v4Wire.getSchema)).toBe(v4.Discovery.method.getSchema);
   expect(methodOf<DescMethod>(registryWire.getSchema)).toBe(registry.SchemaRegistry.method.getSchema);
 });
 

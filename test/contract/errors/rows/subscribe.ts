@@ -4,7 +4,6 @@ import {
   type ConsumerRequest,
   ConsumerRequest_InitialPosition as InitialPosition,
   TopicLookupResponse_LookupType as LookupType,
-  type ConsumerRequest_SubscriptionType as SubscriptionType,
   type TopicLookupResponse,
 } from "../../../../gen/danube/danube_api_pb.ts";
 import { prepareCall } from "../calls.ts";
@@ -145,16 +144,6 @@ export const subscribeRows: ErrorRow[] = [
     ...limited,
     setups: ["policies"],
     provoke: subscribeAlongside("shared", ["one", "first"], ["one", "second"], ["one", "third"]),
-  },
-  {
-    id: "subscribe-type",
-    rpcs: ["Subscribe"],
-    when: "the type of a new subscription is unknown (version mismatch)",
-    status: Code.PermissionDenied,
-    message: "Not able to subscribe to the topic … due to Should not get here",
-    error: { code: "PROTOCOL" },
-    recovery: "none",
-    provoke: subscribing((request) => (request.subscriptionType = 7 as SubscriptionType)),
   },
   {
     id: "subscribe-position",
