@@ -26,8 +26,7 @@ import { isTokenFailure } from "../auth/token-failure.ts";
 export const dispatchMismatchPattern: RegExp = /requested reliable dispatch, but/i;
 
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
-export const decodeErrorPattern: RegExp =
-  /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
+const decodeErrorPattern = /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
 
 export const layoutHint = "use the partition layout of the existing topic, or another name";
 

@@ -1,7 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { ConsumerService, Discovery, HealthCheck, ProducerService } from "../../../gen/danube/danube_api_pb.ts";
 import { ListSubjectsRequestSchema, SchemaRegistry } from "../../../gen/danube_schema/schema_registry_pb.ts";
-import { extendVisibilityProbe, keySharedProbe } from "../../wire/probes.ts";
 import type { RpcMethod } from "../../wire/rpc.ts";
 
 const services = [ProducerService, ConsumerService, Discovery, HealthCheck, SchemaRegistry];
@@ -21,13 +20,7 @@ function createOpaqueMethod({ path, name }: RpcMethod): DescMethod {
   return { ...ConsumerService.method.ack, name, parent, input: opaqueSchema, output: opaqueSchema };
 }
 
-/** Methods whose message types differ from the current service definitions. */
-const methodOverrides: ReadonlyMap<RpcMethod, DescMethod> = new Map<RpcMethod, DescMethod>([
-  [keySharedProbe, { ...ConsumerService.method.subscribe, input: opaqueSchema }],
-  [extendVisibilityProbe, { ...ConsumerService.method.extendVisibility, input: opaqueSchema }],
-]);
-
 /** Returns the protobuf-es descriptor of a method, which Connect, interceptors and custom transports require. */
 export function methodOf<D extends DescMethod>(rpc: RpcMethod): D {
-  return (methodOverrides.get(rpc) ?? methodsByPath.get(rpc.path) ?? createOpaqueMethod(rpc)) as D;
+  return (methodsByPath.get(rpc.path) ?? createOpaqueMethod(rpc)) as D;
 }
