@@ -14,7 +14,7 @@ test("includes every option of every command in each shell completion script", (
   const zsh = generateZshScript(places);
   for (const { path, options } of places) {
     const fishCondition = path.map((word) => `__fish_seen_subcommand_from ${word}`).join("; and ");
-    const zshFunction = zsh.split("\n}\n").find((text) => text.startsWith(`_danube_${path.join("_")}()`));
+    const zshFunction = zsh.split("\n}\n").find((text) => text.startsWith(`_danube_js_${path.join("_")}()`));
     for (const name of Object.keys(options)) {
       expect(bash).toMatch(new RegExp(`'${path.join(" ")}'\\) echo '.*--${name} `));
       expect(fish).toContain(`-n '${fishCondition}' -l ${name} `);

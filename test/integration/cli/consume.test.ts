@@ -89,7 +89,7 @@ describe("consume exit conditions", () => {
     const { child, ended } = start(["consume", topic], { ...environment(), ...terminal });
     await new Promise<void>((resolve) => child.stderr.on("data", (text) => text.includes("subscribed") && resolve()));
     child.kill("SIGHUP");
-    expect((await ended).code).toBe(0);
+    expect((await ended).code).toBe(130);
     expect(await subscriptionsOf(topic)).toEqual([]);
   });
 
