@@ -43,6 +43,6 @@ export const exceptions = {
 
 export type ExceptionName = keyof typeof exceptions;
 
-export function isException(name: string): name is ExceptionName {
+export function isException<Name extends string>(name: Name): name is Name & ExceptionName {
   return Object.hasOwn(exceptions, name);
 }

@@ -41,22 +41,19 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
         cluster.fault({ rpc: "SendMessage", delayMs: 1_000_000_000, times: Number.POSITIVE_INFINITY }),
       );
     case "drain-topic": {
-      // As a broker does when it shuts down: a call loses its response, and its retries are rejected.
+      // As when a topic moves: a call loses its response, and its retries are rejected.
       const endDrop = cluster.fault({ rpc: "SendMessage", drop: "response" });
       await sim.sleep(200);
       endDrop();
-      const message = "Unable to publish the message: Topic is draining or closed; retry lookup/moved";
-      return endAfterDelay(cluster.fault({ rpc: "SendMessage", code: 7, message, times: Number.POSITIVE_INFINITY }));
+      const message = `topic ${topic} is not served by this broker any more, look it up again`;
+      return endAfterDelay(cluster.fault({ rpc: "SendMessage", code: 14, message, times: Number.POSITIVE_INFINITY }));
     }
     case "crash-replica":
       return pick(services, event.service).crash(forMs);
     case "pause-process":
       return stage.pause(pick([...stage.actors], event.process), forMs);
-    case "hang-link": {
-      const { application, record } = pick([...stage.actors], event.process);
-      record.linkHungAt ??= sim.now();
-      return endAfterDelay(application.link.hang());
-    }
+    case "hang-link":
+ return endAfterDelay(pick([...stage.actors], event.process).application.link.hang());
     case "reset-link": {
       const { link } = pick([...stage.actors], event.process).application;
       return repeat(event.times, repeatAfterMs.reset, () => link.reset());
@@ -91,7 +88,7 @@ async function grow(stage: Stage): Promise<void> {
 }
 
 export async function move(
-  { sim, cluster, scenario, history, unreachable }: Stage,
+  { cluster, scenario, unreachable }: Stage,
   partition: string,
   drainMs = 20,
 ): Promise<void> {
@@ -101,7 +98,6 @@ export async function move(
   if (unreachable.size === 0 && next !== owner) {
     cluster.setDrainMs(drainMs);
     await cluster.moveTopic(partition, next);
-    history.unloads.push({ partition, at: sim.now() });
   }
 }
 

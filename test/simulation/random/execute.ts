@@ -3,7 +3,7 @@ import { simulate } from "../harness/simulation.ts";
 import { applyEvent } from "./events.ts";
 import type { History } from "./history.ts";
 import { deadLetterTopic, idIn, scriptTopic } from "./messages.ts";
-import { monitor, monitorSubscribeCalls, sampleBugStalls, sampleMs } from "./monitor.ts";
+import { monitor, sampleBugStalls, sampleMs } from "./monitor.ts";
 import { Publisher, plainPublisher } from "./publisher.ts";
 import { RequestReply } from "./requests.ts";
 import { isExclusive, type Scenario } from "./scenario.ts";
@@ -21,8 +21,7 @@ export interface Execution {
 
 /** How long the services must be idle to count as done. Covers a redelivery, and the discovery of a new partition. */
 const idleMs = 75_000;
-/** The acknowledgement timeout that `admin` sets before Danube 0.17. */
-export const adminAckTimeoutMs = 600_000;
+const ackTimeoutMs = 30_000;
 /** The longest delay of a broker between a timed-out delivery and the next one. */
 const maxBackoffMs = 60_000;
 /** How long the final messages are published, if the services do not receive them. */
@@ -47,7 +46,6 @@ export async function execute(scenario: Scenario, programs?: Programs): Promise<
 async function runScenario(stage: Stage): Promise<void> {
   const { sim, scenario, history } = stage;
   void monitor(stage);
-  void monitorSubscribeCalls(stage);
 
   const services = scenario.services.map((_, index) => new Service(stage, index));
   const publishers = scenario.publishers.map((spec, index) => new Publisher(stage, `publisher-${index}`, spec));
@@ -90,12 +88,10 @@ async function runScenario(stage: Stage): Promise<void> {
 
 /**
  * A broker does not notice a dropped connection, and keeps sending a share of the messages to its consumer. Each such
- * delivery waits for the ack timeout, which `admin` raises to ten minutes before 0.17, and then for the backoff.
+ * delivery waits for the ack timeout, and then for the backoff.
  */
-export function redeliveryDelayMs({ cluster, services, events }: Scenario): number {
+function redeliveryDelayMs({ services, events }: Scenario): number {
   const sharedServices = services.filter((service) => !isExclusive(service));
-  const ackTimeoutMs =
-    cluster.generation === "0.15" && sharedServices.some(({ admin }) => admin) ? adminAckTimeoutMs : 30_000;
   const drops = sharedServices.length === 0 ? 0 : events.filter(({ kind }) => kind === "drop-link").length;
   return drops * (ackTimeoutMs + maxBackoffMs);
 }

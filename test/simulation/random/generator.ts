@@ -21,7 +21,6 @@ const index = fc.nat(5);
 const outageS = oneOf(1, 3, 8, 15, 25, 45, 90);
 
 const cluster: fc.Arbitrary<ClusterSpec> = fc.record({
-  generation: oneOf("0.19", "0.17", "0.15", "0.15"),
   brokers: oneOf(1, 3, 3),
   bugs: often,
   tokenLifetimeS: oneOf(null, null, 10, 60),
@@ -216,12 +215,12 @@ const longOutage: fc.Arbitrary<Scenario> = fc.record({
   ...withoutConsumers,
 });
 
-/** A topic leaves the broker of a similar name, while a service publishes with one producer, or with one per job. */
+/** A topic moves while a service publishes with one producer, or with one per job. */
 const plannedMove: fc.Arbitrary<Scenario> = fc.record({
   seed,
   events: move.map((event) => [{ ...event, atS: 5 }]),
   cluster: cluster.map((spec) => ({ ...spec, brokers: 3 })),
-  topic: topic.map((spec) => ({ ...spec, partitions: 0, hasSimilarNames: true, startsBesideSimilarNames: true })),
+  topic: topic.map((spec) => ({ ...spec, partitions: 0 })),
   publishers: fc
     .tuple(steadyPublisher, oneOf("long", "per-message"))
     .map(([spec, lifetime]) => [{ ...spec, lifetime, messages: 40 }]),
@@ -252,8 +251,7 @@ export const scenarios: fc.Arbitrary<Scenario> = fc
     busyDeploy,
   )
   .map(feasible)
-  .map(withReplica)
-  .map(withSimilarNames);
+  .map(withReplica);
 
 const replicaDelaysMs = [0, 10, 40, 200, 760];
 
@@ -264,12 +262,6 @@ function withReplica(scenario: Scenario): Scenario {
   return script && cluster.brokers > 1 && replicaAfterMs !== undefined
     ? { ...scenario, script: { ...script, replicaAfterMs } }
     : scenario;
-}
-
-/** Adds similar names to a third of the clusters. The seed decides here too. */
-function withSimilarNames(scenario: Scenario): Scenario {
-  const { seed, cluster, topic } = scenario;
-  return cluster.brokers > 1 && seed % 3 === 0 ? { ...scenario, topic: { ...topic, hasSimilarNames: true } } : scenario;
 }
 
 const maxBytesPerPublisher = 6_000_000;

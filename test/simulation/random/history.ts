@@ -30,14 +30,6 @@ export interface History {
   readonly bugStalls: StallRecord[];
   /** The periods during which a partition was being added. */
   readonly growths: { partition: string; from: number; to: number }[];
-  /** The partitions that a broker has served without being assigned them, and when that was first seen. */
-  readonly wrongOwners: Map<string, { broker: number; at: number }>;
-  /** The script's partitions that two brokers have served at once. */
-  readonly splitPartitions: Set<string>;
-  /** When the brokers received Subscribe calls. Recorded only if such a call can drop a message: see `monitor.ts`. */
-  readonly subscribeCalls: number[];
-  /** When each moving partition left its broker. */
-  readonly unloads: { partition: string; at: number }[];
   /** When the applications had been set up. The times of the scenario's events count from here. */
   startedAt: number;
   eventsEndedAt: number;
@@ -62,12 +54,8 @@ export interface ProcessRecord {
   readonly pauses: { from: number; to: number }[];
   /** When the network last dropped its connections silently. An idle one stays in use until a call reveals that. */
   linkDroppedAt?: number;
-  /** When its link first hung. */
-  linkHungAt?: number;
   /** One sample per second, from `runningAt` to `stoppedAt`, except while the process is paused. */
   readonly samples: Sample[];
-  /** How many messages a replica held at `stop()`, and how many it completed before its reader ended. */
-  stop?: { backlog: number; completed: number; hasTimedOut: boolean };
   /** The last call of `close()`, unless the process was killed. */
   close?: { calledAt: number; resolvedAt: number; timeoutMs: number };
   /** Number of timers and sockets that were still open after `close()`. */
@@ -111,8 +99,6 @@ export interface ScriptRun {
   close?: { earlier: readonly ScriptSend[]; calledAt: number; timeoutMs: number | null; resolvedAt?: number };
   /** The messages that were still queued when a stream had closed. */
   queuedAfterStream?: number;
-  /** When an abort by the application first canceled one of its calls. */
-  canceledAt?: number;
   wasKilled: boolean;
 }
 

@@ -17,9 +17,8 @@ export interface Scenario {
 }
 
 export interface ClusterSpec {
-  generation: "0.19" | "0.17" | "0.15";
   brokers: number;
-  /** Whether the brokers have all known bugs of their version. */
+  /** Whether the brokers have all known bugs. */
   bugs: boolean;
   /** `null` if the brokers require no token. */
   tokenLifetimeS: number | null;
@@ -32,10 +31,6 @@ export interface TopicSpec {
   /** 0 if the topic is not partitioned. */
   partitions: number;
   hasSchema: boolean;
-  /** Whether another topic's name starts with the name of each partition, so that lookups return the wrong broker. */
-  hasSimilarNames?: boolean;
-  /** Whether the partitions start on the broker of those topics, which can then reclaim them after a move. */
-  startsBesideSimilarNames?: boolean;
 }
 
 export interface PublisherSpec {

@@ -2,7 +2,6 @@ import type { DanubeError, LazyProducer, Producer, ProducerOptions } from "../..
 import { move } from "./events.ts";
 import { isAcknowledged, type ScriptRun, type ScriptSend } from "./history.ts";
 import { idIn, listedSubscriptions, payloadOf, scriptTopic } from "./messages.ts";
-import { sampleSplitPartitions } from "./monitor.ts";
 import type { ScriptDisruption, ScriptSpec } from "./scenario.ts";
 import type { Actor, Stage } from "./stage.ts";
 
@@ -22,7 +21,7 @@ export class Script {
 
   /** Runs the program, each time in a new process. Only the first run is disrupted. */
   async runAll(): Promise<void> {
-    const { sim, cluster, history } = this.#stage;
+    const { sim } = this.#stage;
     const { atS, replicaAfterMs } = this.#spec;
     await sim.sleep(1_000 * atS);
     if (replicaAfterMs === undefined) {
@@ -32,14 +31,6 @@ export class Script {
       this.#runInSequence(),
       sim.sleep(replicaAfterMs).then(() => new ScriptProcess(this.#stage, this.#spec, "script-replica").run(null)),
     ]);
-    // The runs can end between two periodic samples.
-    sampleSplitPartitions(this.#stage);
-    const hasTwoOwners = cluster
-      .topics()
-      .some(({ topic, servedBy }) => topic.startsWith(scriptTopic) && servedBy.length > 1);
-    for (const { process } of history.scriptRuns) {
-      process.mayWarn ||= hasTwoOwners;
-    }
     // A second or stale log loses messages only when its topic moves.
     for (const partition of this.#stage.partitions(scriptTopic)) {
       await move(this.#stage, partition);
@@ -196,7 +187,7 @@ class ScriptProcess {
       const { signal } = this.#controller;
       const producer = await danube
         .createProducer({ ...options, signal })
-        .catch((error: DanubeError) => this.#recordIfCanceled(error));
+        .catch(() => undefined);
       if (producer) {
         return producer;
       }
@@ -224,13 +215,6 @@ class ScriptProcess {
       (error: DanubeError) => (record.error = error),
     );
     record.settledAt = sim.now();
-    this.#recordIfCanceled(record.error);
-  }
-
-  #recordIfCanceled(error: DanubeError | undefined): undefined {
-    if (error?.code === "CANCELED") {
-      this.#record.canceledAt ??= this.#stage.sim.now();
-    }
   }
 
   /** A stream reports no result for each message. If it closes without an error, all of them were acknowledged. */

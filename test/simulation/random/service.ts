@@ -1,4 +1,4 @@
-import type { DanubeError, Message, Subscription, SubscriptionStatus } from "../../../src/entries/main.ts";
+import type { DanubeError, Message, Subscription } from "../../../src/entries/main.ts";
 import type { Attempt } from "./history.ts";
 import { deadLetterTopic, type OrderPayload, parseId, subscriptionName, topic, unavailableTopic } from "./messages.ts";
 import { isFault, type ServiceSpec } from "./scenario.ts";
@@ -97,18 +97,9 @@ export class Service {
   async #stopReplica({ actor, subscription, consuming }: Replica, timeoutMs: number): Promise<void> {
     // A paused process handles SIGTERM when it resumes.
     await actor.application.sleep(0);
-    const stoppedAt = this.#stage.sim.now();
-    actor.record.stoppedAt = stoppedAt;
-    if (subscription) {
-      const before = subscription.status();
-      subscription.stop({ timeoutMs });
-      await consuming;
-      actor.record.stop = {
-        backlog: before.received - completedCount(before),
-        completed: completedCount(subscription.status()) - completedCount(before),
-        hasTimedOut: this.#stage.sim.now() - stoppedAt >= timeoutMs - 1,
-      };
-    }
+    actor.record.stoppedAt = this.#stage.sim.now();
+    subscription?.stop({ timeoutMs });
+    await consuming;
     await this.#stage.exit(actor);
   }
 
@@ -181,10 +172,6 @@ export class Service {
     const mayFail = publisher.startsWith("publisher") && sequence % 7 === 4 && copy === 0;
     return mayFail && count < failuresPerMessage[this.#spec.failures];
   }
-}
-
-function completedCount({ handled, deadLettered, expired }: SubscriptionStatus): number {
-  return handled + deadLettered + expired;
 }
 
 function isSlowJob({ slowJobs, spread }: ServiceSpec, id: string): boolean {

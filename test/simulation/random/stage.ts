@@ -1,7 +1,5 @@
 import type { Admin } from "../../../src/entries/admin.ts";
 import type { Danube, DanubeError, Schema } from "../../../src/entries/main.ts";
-import type { BrokerFault } from "../../../src/testing/types.ts";
-import { allBugsOf } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 import { type TokenService, validToken } from "../harness/token-service.ts";
@@ -22,7 +20,6 @@ export interface Actor {
 const failoverMs = 30_000;
 const restartDelayMs = 1_000;
 const exitTimeoutMs = 5_000;
-const similarSuffix = "-dlq";
 
 const definition = {
   type: "object",
@@ -43,13 +40,10 @@ export class Stage {
   readonly unreachable: Set<number> = new Set();
 
   static async start(sim: Simulation, scenario: Scenario): Promise<Stage> {
-    const { generation, brokers, tokenLifetimeS, proxy } = scenario.cluster;
+    const { brokers, bugs, tokenLifetimeS, proxy } = scenario.cluster;
     const cluster = await sim.startCluster({
-      generation,
       brokers,
-      // Before 0.18, a standalone broker serves none of its topics after a restart.
-      mode: brokers === 1 && generation === "0.19" ? "standalone" : "cluster",
-      faults: bugsOf(scenario),
+      faults: bugs ? "0.23" : [],
       failoverMs,
       proxy,
       ...(tokenLifetimeS !== null && { tokens: [validToken] }),
@@ -59,11 +53,7 @@ export class Stage {
     if (scenario.requester) {
       await cluster.createTopic(requestTopic);
     }
-    const stage = new Stage(sim, scenario, cluster);
-    if (scenario.topic.hasSimilarNames) {
-      await stage.#addSimilarNames();
-    }
-    return stage;
+    return new Stage(sim, scenario, cluster);
   }
 
   private constructor(sim: Simulation, scenario: Scenario, cluster: SimulatedCluster) {
@@ -89,26 +79,12 @@ export class Stage {
       losses: [],
       bugStalls: [],
       growths: [],
-      wrongOwners: new Map(),
-      splitPartitions: new Set(),
-      subscribeCalls: [],
-      unloads: [],
       startedAt: 0,
       eventsEndedAt: 0,
       quietAt: 0,
       endedAt: 0,
       isStillBusy: false,
     };
-  }
-
-  /** A lookup returns the first broker with a matching name, so that broker gets the longer names. */
-  async #addSimilarNames(): Promise<void> {
-    for (const [index, partition] of this.partitions().entries()) {
-      await this.cluster.createTopic(partition + similarSuffix);
-      await this.cluster.moveTopic(partition + similarSuffix, 0);
-      const { cluster, topic } = this.scenario;
-      await this.cluster.moveTopic(partition, topic.startsBesideSimilarNames ? 0 : 1 + (index % (cluster.brokers - 1)));
-    }
   }
 
   spawn(name: string, link: LinkName, options: { subscription?: string; admin?: boolean } = {}): Actor {
@@ -191,16 +167,6 @@ export class Stage {
   /** The names of a topic's partitions, or the name of the topic if it has none. */
   partitions(name: string = topic): string[] {
     const names = this.cluster.topics().map((state) => state.topic);
-    return names.filter((other) => other.startsWith(name) && !other.endsWith(similarSuffix));
+    return names.filter((other) => other.startsWith(name));
   }
-}
-
-function bugsOf({ cluster: { generation, bugs }, seed, script }: Scenario): BrokerFault[] {
-  const isOmitted: Partial<Record<BrokerFault, boolean>> = {
-    // A restarted broker does not always find its old log.
-    "restart-redelivers-old-log": seed % 2 === 0,
-    // This bug slows down every creation, and stored scenarios depend on their timing.
-    "overlapping-creations-assign-twice": script?.replicaAfterMs === undefined,
-  };
-  return bugs ? allBugsOf(generation).filter((bug) => !isOmitted[bug]) : [];
 }

@@ -36,10 +36,10 @@ export function timelineOf(history: History): string[] {
       return [settledAt, process.name, `request for ${text}: ${reply ?? error?.message}`];
     }),
     ...history.errors.map(({ at, process, call, error }): Line => [at, process.name, `${call}: ${error.message}`]),
-    ...history.losses.map(({ at, cause, stalledBy, topic, subscription, ids }): Line => {
-      return [at, "brokers", `${subscription} on ${topic} loses ${ids.size} to ${cause} ${stalledBy ?? ""}`];
+    ...history.losses.map(({ at, cause, topic, subscription, ids }): Line => {
+      return [at, "brokers", `${subscription} on ${topic} loses ${ids.size} to ${cause}`];
     }),
-    ...history.bugStalls.flatMap(({ from, to, bug, topic, subscription = "every call" }): Line[] => [
+    ...history.bugStalls.flatMap(({ from, to, bug, topic, subscription }): Line[] => [
       [from, "brokers", `${bug} stalls ${subscription} on ${topic}`],
       [to, "brokers", `last sample in which ${bug} stalls ${subscription} on ${topic}`],
     ]),

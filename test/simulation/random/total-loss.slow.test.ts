@@ -3,9 +3,8 @@ import { describe, expect, test } from "vitest";
 import { check } from "./check.ts";
 import { buildWithBug } from "./planted-bugs.ts";
 import { plainPublisher } from "./publisher.ts";
-import type { ClusterSpec, Scenario, ServiceSpec, TopicSpec } from "./scenario.ts";
+import type { Scenario, ServiceSpec, TopicSpec } from "./scenario.ts";
 
-const generations = ["0.19", "0.17", "0.15"] as const;
 const dispatches = ["reliable", "non-reliable"] as const;
 const types = ["shared", "exclusive", "failover", "key-shared"] as const;
 
@@ -36,13 +35,11 @@ const bugs = [
 
 for (const bug of bugs) {
   const programs = await buildWithBug(bug.name, bug);
-  const cells = generations.flatMap((generation) =>
-    dispatches.flatMap((dispatch) => bug.types.map((type) => [generation, dispatch, type] as const)),
-  );
+  const cells = dispatches.flatMap((dispatch) => bug.types.map((type) => [dispatch, type] as const));
 
   describe(`if ${bug.name}`, () => {
-    test.each(cells)("each loss is reported: %s, %s, %s", async (generation, dispatch, type) => {
-      const { history, violations, expectedFailures } = await check(faultFree(generation, dispatch, type), programs);
+    test.each(cells)("each loss is reported: %s, %s", async (dispatch, type) => {
+      const { history, violations, expectedFailures } = await check(faultFree(dispatch, type), programs);
       const lost = violations.filter(({ kind }) => kind === "message lost").map(({ send }) => send?.id);
 
       expect(history.attempts.length).toBe(0);
@@ -54,13 +51,12 @@ for (const bug of bugs) {
 }
 
 function faultFree(
-  generation: ClusterSpec["generation"],
   dispatch: TopicSpec["dispatch"],
   type: ServiceSpec["type"],
 ): Scenario {
   return {
     seed: 1,
-    cluster: { generation, brokers: 1, bugs: false, tokenLifetimeS: null },
+    cluster: { brokers: 1, bugs: false, tokenLifetimeS: null },
     topic: { dispatch, partitions: 0, hasSchema: false },
     publishers: [{ ...plainPublisher, messages: 30, intervalMs: 300, keys: 50 }],
     services: [

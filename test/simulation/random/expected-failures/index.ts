@@ -2,7 +2,6 @@ import { deliveryFailures } from "./delivery.ts";
 import { lossReportFailures } from "./loss-reports.ts";
 import type { Matcher } from "./matcher.ts";
 import { ownershipFailures } from "./ownership.ts";
-import { stallReportFailures } from "./stall-reports.ts";
 
 /**
  * Known bugs and limits of the client, by name. Each predicate recognizes the violations that one of them causes, and
@@ -11,6 +10,5 @@ import { stallReportFailures } from "./stall-reports.ts";
 export const expectedFailures: Readonly<Record<string, Matcher>> = {
   ...ownershipFailures,
   ...deliveryFailures,
-  ...stallReportFailures,
   ...lossReportFailures,
 };

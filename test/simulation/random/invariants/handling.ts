@@ -1,5 +1,5 @@
 import type { ExceptionName } from "../../../support/exceptions.ts";
-import { type Attempt, isAcknowledged, type ProcessRecord, type Send } from "../history.ts";
+import { type Attempt, isAcknowledged, type Send } from "../history.ts";
 import { isExclusive } from "../scenario.ts";
 import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
 
@@ -31,7 +31,7 @@ export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation>
           overlaps.set(takeover, isResend ? overlap : overlap.add(repeat.id));
           const exception = isResend
             ? "deduplication state is not shared between processes"
-            : excuseDuplicate(analysis, service, repeat, originals, overlap.size);
+            : excuseDuplicate(service, repeat, originals, overlap.size);
           yield { kind: "duplicate without a fault", subscription, send, message, exception };
         }
       }
@@ -61,7 +61,6 @@ export function logOf({ history, storedById }: Analysis, id: string): string[] {
 }
 
 function excuseDuplicate(
-  analysis: Analysis,
   service: ServiceHistory,
   repeat: Attempt,
   earlier: readonly Attempt[],
@@ -70,32 +69,9 @@ function excuseDuplicate(
   if (earlier.some(({ process }) => process === repeat.process)) {
     return undefined;
   }
-  if (analysis.lacksLeases(service)) {
-    return "slow handlers need an exclusive subscription, before 0.17";
-  }
-  if (earlier.every((attempt) => isNewestAtExit(analysis, service, attempt, repeat.startedAt))) {
-    return "the newest message is acknowledged last";
-  }
   return isExclusive(service.spec) && countInTakeover <= windowSize
     ? "both replicas handle a window of messages during a takeover"
     : undefined;
-}
-
-/**
- * Whether a replica exited before `time`, had started no newer message of the partition, and had a reason to leave the
- * message unacknowledged: unfinished work, or a key-shared subscription.
- */
-function isNewestAtExit(analysis: Analysis, service: ServiceHistory, attempt: Attempt, time: number) {
-  const { process, id } = attempt;
-  const log = logOf(analysis, id);
-  const processAttempts = service.attempts.filter((attempt) => attempt.process === process && log.includes(attempt.id));
-  const hasUnfinishedWork = service.spec.slowJobs > 0 || processAttempts.some(({ result }) => result !== "succeeded");
-  const isKeyShared = service.spec.type === "key-shared";
-  const { stoppedAt = time } = process;
-  // A key-shared consumer receives offsets out of order, and acknowledges without delay until it stops.
-  const held = isKeyShared ? processAttempts.filter(({ endedAt = time }) => endedAt >= stoppedAt) : processAttempts;
-  const isNewest = held.includes(attempt) && held.every((attempt) => log.indexOf(attempt.id) <= log.indexOf(id));
-  return stoppedAt < time && isNewest && (hasUnfinishedWork || isKeyShared);
 }
 
 /** A message is not started before the previous message of its partition or key has had its last attempt. */
@@ -119,9 +95,7 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
         const message = `${first.process.name} started ${send.id} at ${seconds(first.startedAt)}, ahead of ${previous.id}`;
         const overtaken = sendsById.get(previous.id) as Send;
         let exception: ExceptionName | undefined;
-        if (analysis.lacksLeases(service) && !isExclusive(service.spec) && service.processes.length > 1) {
-          exception = "slow handlers need an exclusive subscription, before 0.17";
-        } else if (
+if (
           takeoverTimes(service, stored.topic).some((at) => overtaken.startedAt <= at && at <= first.startedAt) ||
           startsReclaimedStream(analysis, service, first, previous)
         ) {
@@ -215,27 +189,6 @@ export function* concurrencyIsLimited({ services }: Analysis): Iterable<Violatio
           yield { kind: "too many handlers", subscription, message };
         }
       }
-    }
-  }
-}
-
-/** The key-shared replicas that had a backlog at `stop()`, and nothing that kept them from handling it. */
-function drainingReplicas({ services, hasFaults }: Analysis): ProcessRecord[] {
-  return services
-    .filter(({ spec }) => spec.type === "key-shared" && spec.failures === "none" && !hasFaults)
-    .flatMap(({ processes }) => processes)
-    .filter(({ stop }) => stop !== undefined && stop.backlog > 0 && !stop.hasTimedOut);
-}
-
-export const hasDrain = (analysis: Analysis): boolean => drainingReplicas(analysis).length > 0;
-
-/** A key-shared replica handles the messages that it has received before it stops, because no other replica would. */
-export function* keySharedReplicasDrain(analysis: Analysis): Iterable<Violation> {
-  for (const process of drainingReplicas(analysis)) {
-    const { backlog = 0, completed = 0 } = process.stop ?? {};
-    if (completed < backlog) {
-      const message = `${process.name} stopped after ${completed} of its ${backlog} remaining message(s)`;
-      yield { kind: "key-shared replica did not drain", process, subscription: process.subscription, message };
     }
   }
 }

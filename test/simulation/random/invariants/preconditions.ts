@@ -11,9 +11,7 @@ export const hasServices: Precondition = ({ services }) => services.length > 0;
 export const hasScript: Precondition = ({ history }) => history.scriptRuns.length > 0;
 export const hasRequests: Precondition = ({ history }) => history.requests.length > 0;
 export const hasGrown: Precondition = ({ history }) => history.growths.length > 0;
-export const hasSeveralBrokers: Precondition = ({ scenario }) => scenario.cluster.brokers > 1;
 export const hasBrokerBugs: Precondition = ({ scenario }) => scenario.cluster.bugs;
-export const hasAdmin: Precondition = ({ services }) => services.some(({ spec }) => spec.admin);
 export const forbidsErrors: Precondition = ({ services, hasFaults }) => services.length > 0 || !hasFaults;
 
 export const hasOrderedSends: Precondition = ({ scenario }) =>

@@ -1,7 +1,6 @@
 import { epochMs } from "../../harness/clock.ts";
 import { isAcknowledged, type ProcessRecord, type Send } from "../history.ts";
 import { sampleMs } from "../monitor.ts";
-import { isExclusive } from "../scenario.ts";
 import { type Analysis, pausedMs, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
 import { completedAt } from "./delivery.ts";
 import { warningsOf } from "./health.ts";
@@ -67,12 +66,11 @@ export function* consumerStallsAreReported({ history }: Analysis): Iterable<Viol
   }
 }
 
-const detectableBugs = ["cursor-is-stored-late", "lag-stops-subscription"];
 
 export function hasDetectableStall({ history, services }: Analysis): boolean {
   return (
     services.length > 0 &&
-    history.bugStalls.some(({ bug, to }) => detectableBugs.includes(bug) && to + sampleMs >= history.endedAt)
+    history.bugStalls.some(({ bug, to }) => bug === "cursor-is-stored-late" && to + sampleMs >= history.endedAt)
   );
 }
 
@@ -81,7 +79,7 @@ export function* bugStallsAreReported(analysis: Analysis): Iterable<Violation> {
   const { history, services } = analysis;
   for (const { bug, topic, subscription, from, to } of history.bugStalls) {
     const service = services.find((entry) => entry.subscription === subscription);
-    if (!service || !detectableBugs.includes(bug) || to + sampleMs < history.endedAt) {
+    if (!service || bug !== "cursor-is-stored-late" || to + sampleMs < history.endedAt) {
       continue;
     }
     // Only a consumer that has received messages can compare the new log with the old one.
@@ -99,9 +97,7 @@ export function* bugStallsAreReported(analysis: Analysis): Iterable<Violation> {
 }
 
 /**
- * Exclusive and failover consumers report gaps in the offsets, every repair reports a lost backlog, and a consumer that
- * runs throughout a failover reports it. The time ranges in the reports cover every lost message. A repair reports
- * within 30 s, a gap shows when the consumer reaches it, and a failover when it has reconnected.
+ * A consumer that runs throughout a failover reports it. The time ranges in the reports cover every lost message.
  */
 export function* lossesAreReported(analysis: Analysis): Iterable<Violation> {
   const { history, services, sendsById } = analysis;
@@ -114,26 +110,18 @@ export function* lossesAreReported(analysis: Analysis): Iterable<Violation> {
       .map((id) => sendsById.get(id) as Send)
       .filter((send) => send.expiresAt === undefined && !service.attemptsById.has(send.id))
       .filter((send) => completedAt(analysis, service, send) === undefined);
-    const isGap =
-      cause === "lag-is-lost" &&
-      isExclusive(service.spec) &&
-      service.processes.length === 1 &&
-      hasHandledBefore(analysis, service, service.processes[0] as ProcessRecord, topic, at, 11);
     const isFailover =
       (cause === "killed-broker-loses-log" || cause === "cursor-is-stored-late") &&
       service.processes.some(
         ({ startedAt, stoppedAt = 0 }) => startedAt < history.startedAt && stoppedAt >= history.endedAt,
       );
-    if (lost.length === 0 || !(isGap || isFailover || cause === "deletion")) {
+    if (lost.length === 0 || !isFailover) {
       continue;
     }
     const reports = service.processes.flatMap((process) => lossReportsOf(process, topic));
-    const isOnTime = ({ process, at: reportedAt }: LossReport) =>
-      isFailover ||
-      (reportedAt >= at && (isGap || reportedAt - at - pausedMs(process, at, reportedAt) <= reportWithinMs));
     const uncovered = lost.find(({ sentAt = 0 }) => !reports.some(({ from, to }) => from <= sentAt && sentAt < to + 1));
     const message = `${subscription} lost ${lost.length} message(s) of ${topic} to ${cause} at ${seconds(at)}`;
-    if (!reports.some(isOnTime)) {
+    if (reports.length === 0) {
       yield { kind: "loss not reported", subscription, message };
     } else if (uncovered) {
       const detail = `no reported range covers ${uncovered.id}, sent at ${seconds(uncovered.sentAt)}`;
@@ -143,11 +131,11 @@ export function* lossesAreReported(analysis: Analysis): Iterable<Violation> {
 }
 
 /** Neither `status().missed` nor the counts in the warnings exceed what the brokers have withheld from a process. */
-export function* lossesAreNotOverstated({ history, services, sendsById, storedById }: Analysis): Iterable<Violation> {
+export function* lossesAreNotOverstated({ history, services, storedById }: Analysis): Iterable<Violation> {
   for (const { subscription, processes, attemptsById } of services) {
     const losses = history.losses.filter((loss) => loss.subscription === subscription);
     const withheld = history.stored.filter(
-      ({ id }) => sendsById.get(id)?.expiresAt !== undefined || losses.some(({ ids }) => ids.has(id)),
+      ({ id }) => losses.some(({ ids }) => ids.has(id)),
     );
     for (const process of processes) {
       // If a message was stored twice, a handler may have received one copy.
@@ -195,11 +183,9 @@ function hasHandledBefore(
   process: ProcessRecord,
   topic: string,
   time: number,
-  atLeast = 1,
 ): boolean {
-  const handled = attempts.filter(
+  return attempts.some(
     (attempt) =>
       attempt.process === process && attempt.startedAt < time && storedById.get(attempt.id)?.[0]?.topic === topic,
   );
-  return new Set(handled.map(({ id }) => id)).size >= atLeast;
 }

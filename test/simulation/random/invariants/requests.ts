@@ -1,4 +1,4 @@
-import type { ExceptionName } from "../../../support/exceptions.ts";
+import { isException } from "../../../support/exceptions.ts";
 import { requestTopic } from "../messages.ts";
 import { replyTo } from "../requests.ts";
 import { type Analysis, seconds, slackMs, type Violation } from "./analysis.ts";
@@ -14,12 +14,11 @@ export function* requestsGetReplies({ history, scenario, isHealthy }: Analysis):
       yield { kind: "wrong reply", message: `${text} received the reply "${reply}"` };
     }
     if (error && (isHealthy || startedAt >= history.quietAt)) {
-      // The service has no `admin`, so nothing repairs its subscription.
       const stall = history.bugStalls.find(({ topic, to }) => topic === requestTopic && to >= startedAt);
       yield {
         kind: isHealthy ? "healthy request failed" : "requests did not resume",
         message: `${text} failed at ${seconds(settledAt)}: ${error.message}`,
-        exception: stall?.bug === "new-subscription-waits-for-publish" ? undefined : (stall?.bug as ExceptionName),
+        exception: stall && isException(stall.bug) ? stall.bug : undefined,
       };
     }
   }

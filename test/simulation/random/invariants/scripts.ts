@@ -1,9 +1,8 @@
 import { type ExceptionName, isException } from "../../../support/exceptions.ts";
-import { isAcknowledged, type ProcessRecord, type ScriptRun, type ScriptSend } from "../history.ts";
+import { isAcknowledged, type ScriptRun, type ScriptSend } from "../history.ts";
 import { listedSubscriptions, scriptTopic } from "../messages.ts";
 import { links } from "../scenario.ts";
 import { type Analysis, pausedMs, seconds, slackMs, type Violation } from "./analysis.ts";
-import { hasWarnedOfTwoOwners, warningsOf } from "./health.ts";
 
 /** Without a fault, a producer is ready this long after its first call, on any link, even with `admin`. */
 const creationMs = 12_000;
@@ -16,14 +15,14 @@ function* sendsOf({ history }: Analysis): Iterable<[ScriptRun, ScriptSend]> {
   }
 }
 
-/** An acknowledged message reaches each listed subscription, or only the shared ones if the topic's creator died. */
+/** An acknowledged message reaches each listed subscription. */
 export function* listedSubscriptionsReceiveMessages(analysis: Analysis): Iterable<Violation> {
   const { scenario, history } = analysis;
   for (const { name: subscription } of scenario.script ? listedSubscriptions(scenario.script) : []) {
-    for (const [run, send] of sendsOf(analysis)) {
+    for (const [, send] of sendsOf(analysis)) {
       if (isAcknowledged(send) && !history.scriptReceipts.has(`${subscription} ${send.id}`)) {
         const message = `${subscription} never received ${send.id}, acknowledged at ${seconds(send.settledAt)}`;
-        const exception = excuseLoss(analysis, run, send, subscription);
+        const exception = excuseLoss(analysis, send, subscription);
         yield { kind: "listed subscription missed a message", subscription, id: send.id, message, exception };
       }
     }
@@ -32,61 +31,20 @@ export function* listedSubscriptionsReceiveMessages(analysis: Analysis): Iterabl
 
 function excuseLoss(
   analysis: Analysis,
-  run: ScriptRun,
-  { id, settledAt = 0 }: ScriptSend,
+  { id }: ScriptSend,
   subscription: string,
 ): ExceptionName | undefined {
-  const { scenario, history, hasFaults } = analysis;
+  const { history } = analysis;
   const [partition = scriptTopic] = history.scriptStored.filter((stored) => stored.id === id).map(({ topic }) => topic);
   const bug =
     history.losses.find((loss) => loss.subscription === subscription && loss.ids.has(id))?.cause ??
     analysis.stallsAt(history.endedAt, partition, subscription)[0]?.bug;
-  if (bug !== undefined && isException(bug)) {
-    return bug;
-  }
-  const isSplit = history.scriptRuns.some(({ process }) => hasWarnedOfTwoOwners(process, partition));
-  if (isSplit && scenario.cluster.proxy) {
-    return "a proxy spreads lookups over two owners";
-  }
-  // A client that has lost a broker cannot know that it is an owner too, or which owner it would name.
-  if (isSplit && run.process.events.some(({ type, at }) => type === "disconnected" && at <= settledAt)) {
-    return "an outage sends clients to different owners";
-  }
-  // A process that exits because it has run out of time or lost its broker is as good as dead. To its replica, so is a
-  // frozen one.
-  const hasDied = ({ wasKilled, close, process }: ScriptRun) =>
-    wasKilled ||
-    close?.timeoutMs === 0 ||
-    (hasFaults && wasCutOff(process, settledAt)) ||
-    pausedMs(process, run.process.startedAt, settledAt) > 0;
-  const isReported = warningsOf(run.process).some(
-    ({ code, message }) =>
-      code === "SUBSCRIPTION_MISSING" && message.includes(`exclusive subscription ${subscription} `),
-  );
-  const earlierRuns = history.scriptRuns.slice(0, history.scriptRuns.indexOf(run));
-  return isReported && earlierRuns.some((earlier) => hasDied(earlier) && !hasPublished(earlier, settledAt))
-    ? "the process died between the topic and its exclusive subscription"
-    : undefined;
+  return bug !== undefined && isException(bug) ? bug : undefined;
 }
 
 /** Whether a send was acknowledged before `time`, which shows that the producer had been created. */
 function hasPublished({ sends }: ScriptRun, time: number): boolean {
   return sends.some((send) => isAcknowledged(send) && (send.settledAt ?? time) < time);
-}
-
-/** Whether a fault kept this very process from a broker before `time`. */
-function wasCutOff(
-  { events, linkDroppedAt, linkHungAt = Number.POSITIVE_INFINITY }: ProcessRecord,
-  time: number,
-): boolean {
-  const outage = /cannot reach broker|did not respond|upstream|token/;
-  return (
-    linkDroppedAt !== undefined ||
-    linkHungAt < time ||
-    events
-      .filter(({ at }) => at < time)
-      .some((event) => (event.type === "retrying" ? outage.test(event.error.message) : event.type === "disconnected"))
-  );
 }
 
 /** Each send settles in time, with a true outcome. It fails only for a reason that the script or a fault gave it. */
@@ -144,10 +102,7 @@ function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send
       const isTooShort = isStarting || timeoutMs < neededMs || pausedMs(process, startedAt, settledAt) > 0;
       // A lazy producer passes the timeout of its creation to the waiting sends, and starts again with the next send.
       const isCreating = isLazy && createTimeoutMs !== null && !hasPublished(run, settledAt);
-      // After a freeze, the consumer that creates a listed subscription can reach the same timeout first.
-      const hasCreationTimedOut = ["createProducer for", "subscribe to"].some((call) =>
-        error.message.includes(`${call} ${scriptTopic} timed out after ${createTimeoutMs} ms`),
-      );
+      const hasCreationTimedOut = error.message.includes(`createProducer for ${scriptTopic} timed out after ${createTimeoutMs} ms`);
       const hasSendTimedOut = settledAt - startedAt >= timeoutMs - 1;
       const isNotCreated = hasCreationTimedOut || (hasSendTimedOut && error.message.includes("was not created yet"));
       return hasFaults || (isCreating && isNotCreated) || (hasSendTimedOut && isTooShort);

@@ -39,16 +39,13 @@ export function* sendsSucceed(analysis: Analysis): Iterable<Violation> {
     const { id, error, startedAt, settledAt = 0 } = send;
     const dueAt = send.spec.isSteady ? history.eventsEndedAt + recoveryLimitMs : history.quietAt;
     if (error && (isHealthy || startedAt >= dueAt)) {
-      const blocked = history.bugStalls.find(
-        ({ subscription, from, to }) => subscription === undefined && from <= settledAt && to >= startedAt,
-      );
       yield {
         kind: isHealthy ? "healthy send failed" : "sends did not resume",
         send,
         message: `${id} failed at ${seconds(settledAt)}: ${error.message}`,
         exception: revealedDroppedConnection(send)
           ? "an at-most-once send fails on a dropped connection"
-          : blocked && "unread-stream-blocks-topic",
+          : undefined,
       };
     }
   }
