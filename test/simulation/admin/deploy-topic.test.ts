@@ -12,7 +12,7 @@ const billing = { name: "billing", deadLetter };
 const mail: TopicSubscription = { name: "mail", type: "exclusive" };
 const all = numberedTexts(8);
 
-async function start(sim: Simulation, broker: BrokerOptions) {
+async function start(sim: Simulation, broker: BrokerOptions = {}) {
   const fixture = await setUp(sim, broker);
   const { app, danube, admin } = fixture;
   const { defineTopic, deployTopic, json } = app.modules;
@@ -43,10 +43,8 @@ async function start(sim: Simulation, broker: BrokerOptions) {
 }
 
 describe.each<[string, BrokerOptions]>([
-  ["a standalone 0.15", { generation: "0.15", faults: "0.15.1" }],
-  ["a cluster of 0.15", { generation: "0.15", faults: "0.15.1", brokers: 3 }],
-  ["a standalone broker", {}],
-  ["a cluster", { brokers: 3 }],
+  ["a standalone broker", { faults: "0.23" }],
+  ["a cluster", { faults: "0.23", brokers: 3 }],
 ])("on %s", (_, broker) => {
   scenario("creates everything once", async (sim) => {
     const { app, admin, danube, deploy, publish, read } = await start(sim, broker);
@@ -102,7 +100,7 @@ describe.each<[string, BrokerOptions]>([
   scenario("completes a growth that was interrupted", async (sim) => {
     const { cluster, deploy, publish, read } = await start(sim, broker);
     await deploy({ subscriptions: [mail] });
-    const stop = cluster.fault({ rpc: "CreateProducer", ...denied, times: 100 });
+    const stop = cluster.fault({ rpc: "Subscribe", ...denied, times: 100 });
     await expect(deploy({ partitions: 4, subscriptions: [mail] })).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
     stop();
     await deploy({ partitions: 4, subscriptions: [mail] });
@@ -132,12 +130,10 @@ describe("refuses a conflict before it writes", () => {
     ],
     "a breaking schema": ["SCHEMA_INCOMPATIBLE", ({ deploy }) => deploy({ subscriptions: [] })],
     "no partitions": ["TOPIC_CONFLICT", ({ deploy }) => deploy({ partitions: undefined, subscriptions: [] })],
-    "an unlisted subscription": ["TOPIC_CONFLICT", ({ deploy }) => deploy({ subscriptions: [mail] })],
   };
 
   scenario.each(Object.keys(conflicts))("%s", async (sim, name) => {
-    // Only brokers that cannot seek have to refuse an unlisted subscription.
-    const fixture = await start(sim, name === "an unlisted subscription" ? { generation: "0.15" } : {});
+    const fixture = await start(sim);
     const { cluster, danube, deploy, schemaOf } = fixture;
     const [code, prepare] = conflicts[name] ?? expect.unreachable();
     await prepare(fixture);
@@ -149,8 +145,8 @@ describe("refuses a conflict before it writes", () => {
   });
 });
 
-scenario("Danube 0.17 and later extend an unlisted subscription, or the deployment fails", async (sim) => {
-  const { cluster, deploy, publish, read } = await start(sim, { generation: "0.23" });
+scenario("extends an unlisted subscription, or the deployment fails", async (sim) => {
+  const { cluster, deploy, publish, read } = await start(sim);
   await deploy({ subscriptions: [mail] });
   await deploy({ partitions: 3 });
   await publish();
@@ -160,7 +156,7 @@ scenario("Danube 0.17 and later extend an unlisted subscription, or the deployme
 });
 
 scenario("replaces the policy that a broker has stored for the first consumer", async (sim) => {
-  const { admin, danube, deploy } = await start(sim, { generation: "0.15" });
+  const { admin, danube, deploy } = await start(sim);
   await deploy({ subscriptions: [] });
   await danube.subscribe({ topic, subscription: "billing" });
   expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({ maxRedeliveryCount: 5 });
@@ -184,7 +180,7 @@ scenario.each([undefined, 2])(
 );
 
 scenario("restores a deleted subject, and refuses another one", async (sim) => {
-  const { danube, deploy, schemaOf } = await start(sim, {});
+  const { danube, deploy, schemaOf } = await start(sim);
   await deploy();
   await danube.schemas.deleteSubject("orders-value");
   await expect(deploy({ schema: schemaOf([], "other") })).rejects.toMatchObject({ code: "SCHEMA_MISMATCH" });
@@ -192,7 +188,7 @@ scenario("restores a deleted subject, and refuses another one", async (sim) => {
 });
 
 scenario("does not lock out a named consumer that is offline during a move", async (sim) => {
-  const { admin, danube, deploy } = await start(sim, { generation: "0.15", brokers: 3 });
+  const { admin, danube, deploy } = await start(sim, { brokers: 3 });
   await deploy({ subscriptions: [] });
   const named = { topic, subscription: "mail", type: "exclusive", name: "mail-1" } as const;
   await (await danube.subscribe(named)).close();
@@ -202,15 +198,8 @@ scenario("does not lock out a named consumer that is offline during a move", asy
   await expect(danube.subscribe(named)).resolves.toBeDefined();
 });
 
-scenario("rejects if a subscription is still missing", async (sim) => {
-  const { app, admin, danube, define } = await start(sim, { generation: "0.15" });
-  const blind = { ...admin, subscriptions: { ...admin.subscriptions, exists: async () => false } };
-  const deploying = app.modules.deployTopic(danube, blind, define({ subscriptions: [mail] }));
-  await expect(deploying).rejects.toThrow(`could not create subscription mail of ${topic}`);
-});
-
 scenario("rejects invalid arguments", async (sim) => {
-  const { app, admin, danube, define } = await start(sim, {});
+  const { app, admin, danube, define } = await start(sim);
   const deploy = app.modules.deployTopic as (...args: unknown[]) => Promise<unknown>;
   await expect(deploy(admin, danube, define())).rejects.toThrow('"danube" must be a client');
   await expect(deploy(danube, define())).rejects.toThrow('"admin" must be a client');

@@ -7,7 +7,7 @@ import { scenario } from "../harness/scenario.ts";
 const discoveryMs = 60_000;
 
 scenario.slow("retries a failed Subscribe call for a newly added partition", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.15", brokers: 2 });
+  const { cluster, danube } = await setUp(sim, { brokers: 2 });
   const topic = "/default/growing";
   await danube.createProducer({ topic, partitions: 2, dispatch: "reliable" });
   const subscription = await danube.subscribe({ topic, subscription: "s", type: "exclusive" });
@@ -34,8 +34,8 @@ describe("newly added partitions", () => {
   const topic = "/default/orders";
   const grown = { topic, partitions: 4, grow: true };
 
-  scenario.slow.each(["0.17", "0.23"])("delivers messages from new partitions (Danube %s)", async (sim, generation) => {
-    const { danube, cluster, admin } = await setUp(sim, { generation, faults: generation, brokers: 3 });
+  scenario.slow("delivers messages from new partitions", async (sim) => {
+    const { danube, cluster, admin } = await setUp(sim, { faults: "0.23", brokers: 3 });
     await cluster.createTopic(topic, { partitions: 2 });
     await admin.subscriptions.setFailurePolicy(topic, "stopped", { ackTimeoutMs: 77_000 });
     const stopped = { topic, subscription: "stopped", type: "exclusive" } as const;
@@ -53,8 +53,9 @@ describe("newly added partitions", () => {
     expect([await admin.subscriptions.list(topic), warningsOf(danube)]).toEqual([["stopped"], []]);
   });
 
-  scenario("delivers messages from partitions that another client added", async (sim) => {
+  scenario("delivers messages from partitions that another client added, without ManageTopic", async (sim) => {
     const { danube, cluster } = await setUp(sim);
+    cluster.fault({ rpc: "ListSubscriptions", ...denied, times: 100 });
     await cluster.createTopic(topic, { partitions: 2 });
     const orders = await danube.subscribe({ topic, subscription: "billing" });
     await cluster.createTopic(`${topic}-part-2`);
@@ -63,21 +64,19 @@ describe("newly added partitions", () => {
   });
 
   scenario.each([
-    ["an old broker", "0.15", "reliable", "billing", /its subscriptions may miss.*0\.17/],
-    ["an old broker, with admin", "0.15", "reliable", "billing", /the subscriptions billing may miss/],
-    ["no permission", "0.23", "reliable", "billing", /ManageTopic/],
-    ["a name with a slash", "0.23", "reliable", "shop/billing", /shop\/…/],
-    ["a non-reliable topic", "0.23", "non-reliable", "billing", /up to a minute/],
+    ["no permission", "reliable", "billing", /its subscriptions may miss.*ManageTopic/],
+    ["a name with a slash", "reliable", "shop/billing", /shop\/…/],
+    ["a non-reliable topic", "non-reliable", "billing", /up to a minute/],
   ])(
     "createProducer() warns if a subscription may miss messages in new partitions (%s)",
-    async (sim, reason, generation, dispatch, subscription, message) => {
-      const { danube, cluster, admin } = await setUp(sim, { generation });
+    async (sim, reason, dispatch, subscription, message) => {
+      const { danube, cluster } = await setUp(sim);
       await cluster.createTopic(topic, { partitions: 2, dispatch });
       await (await danube.subscribe({ topic, subscription })).close();
       if (reason === "no permission") {
         cluster.fault({ rpc: "ListSubscriptions", ...denied });
       }
-      await danube.createProducer({ ...grown, admin: reason.includes("admin") ? admin : undefined });
+      await danube.createProducer(grown);
       expect(danube.status().warnings).toMatchObject([
         { code: "SUBSCRIPTION_MISSING", message: expect.stringMatching(message) },
       ]);

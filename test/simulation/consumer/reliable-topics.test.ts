@@ -1,5 +1,4 @@
 import { describe, expect } from "vitest";
-import { generations } from "../../../src/testing/versions/generations.ts";
 import { setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
@@ -11,39 +10,31 @@ const nonReliable = { dispatch: "non-reliable" } as const;
 const reject = () => Promise.reject(new Error("no database"));
 const mismatch = (text: string) => ({ code: "DISPATCH_MISMATCH", message: expect.stringContaining(text) });
 
-describe.each(generations.slice(generations.indexOf("0.6")))("Danube %s", (generation) => {
-  scenario.each([undefined, 3])(
-    "rejects a non-reliable topic before Subscribe (partitions: %s)",
-    async (sim, partitions) => {
-      const { cluster, danube } = await setUp(sim, { generation });
-      await cluster.createTopic(topic, { ...nonReliable, partitions });
-      await expect(danube.subscribe({ ...billing, create })).rejects.toMatchObject(
-        mismatch(`topics delete ${topic}\``),
-      );
-      await expect(
-        danube.subscribe({ topic: "/default/refunds", subscription: "s", create, deadLetter: topic }),
-      ).rejects.toMatchObject(mismatch('"deadLetter" requires'));
-      expect(cluster.calls("Subscribe")).toBe(0);
-    },
-  );
-});
-
-// The check registers a producer with the default name on a topic without a subject.
-scenario.each(generations)(
-  "accepts reliable topics, and leaves room for a default producer (Danube %s)",
-  async (sim, generation) => {
-    const { cluster, app, danube } = await setUp(sim, { generation, maxProducersPerTopic: 1 });
-    await cluster.createTopic(topic);
-    await cluster.createTopic(deadLetter);
-    await danube.subscribe({ ...billing, create, deadLetter });
-    await danube.createProducer({ topic, ...create });
-    await danube.createProducer({ topic: deadLetter, ...create });
-    expect(app.warnings()).toEqual([]);
+scenario.each([undefined, 3])(
+  "rejects a non-reliable topic before it subscribes (partitions: %s)",
+  async (sim, partitions) => {
+    const { cluster, danube, admin } = await setUp(sim);
+    await cluster.createTopic(topic, { ...nonReliable, partitions });
+    await expect(danube.subscribe({ ...billing, create })).rejects.toMatchObject(mismatch(`topics delete ${topic}\``));
+    await expect(
+      danube.subscribe({ topic: "/default/refunds", subscription: "s", create, deadLetter: topic }),
+    ).rejects.toMatchObject(mismatch('"deadLetter" requires'));
+    expect(await admin.subscriptions.list(topic)).toEqual([]);
   },
 );
 
+scenario("accepts reliable topics, and leaves room for a default producer", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim, { maxProducersPerTopic: 1 });
+  await cluster.createTopic(topic);
+  await cluster.createTopic(deadLetter);
+  await danube.subscribe({ ...billing, create, deadLetter });
+  await danube.createProducer({ topic, ...create });
+  await danube.createProducer({ topic: deadLetter, ...create });
+  expect(app.warnings()).toEqual([]);
+});
+
 scenario("an intent asks for a reliable topic too", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.23" });
+  const { cluster, danube } = await setUp(sim);
   await cluster.createTopic(topic, nonReliable);
   await expect(danube.subscribe({ ...billing, create: { intent: "task_queue" } })).rejects.toMatchObject(
     mismatch(topic),
@@ -62,7 +53,7 @@ scenario.each([{}, { partitions: 3 }, { dispatch: "durable" }])("create: %j is r
 });
 
 scenario("a temporary subscription accepts non-reliable topics", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.23" });
+  const { cluster, danube } = await setUp(sim);
   await cluster.createTopic(topic, nonReliable);
   await cluster.createTopic(deadLetter, nonReliable);
   const letters = await danube.subscribe({ topic: deadLetter, subscription: "viewer" });
@@ -73,26 +64,23 @@ scenario("a temporary subscription accepts non-reliable topics", async (sim) => 
   expect(await letters.run(() => {}, { forMs: 1_000 })).toMatchObject({ handled: 1 });
 });
 
-scenario.each(["0.5", "0.15", "0.23"] as const)(
-  "keeps a message whose dead-letter topic is created as non-reliable later (Danube %s)",
-  async (sim, generation) => {
-    const { cluster, app, danube } = await setUp(sim, { generation });
-    const orders = await danube.subscribe({ ...billing, type: "exclusive", create, deadLetter });
-    await cluster.createTopic(deadLetter, nonReliable);
-    await cluster.publish(topic, "order");
-    await orders.run(reject, { retries: 0, forMs: 5_000 });
-    expect(orders.status()).toMatchObject({ deadLettered: 0, partitions: [{ unacknowledged: 1 }] });
-    expect(app.warnings()).toContainEqual(
-      expect.objectContaining({ code: "DEAD_LETTER_FAILED", message: expect.stringContaining("non-reliable") }),
-    );
-  },
-);
+scenario("keeps a message whose dead-letter topic is created as non-reliable later", async (sim) => {
+  const { cluster, app, danube } = await setUp(sim);
+  const orders = await danube.subscribe({ ...billing, type: "exclusive", create, deadLetter });
+  await cluster.createTopic(deadLetter, nonReliable);
+  await cluster.publish(topic, "order");
+  await orders.run(reject, { retries: 0, forMs: 5_000 });
+  expect(orders.status()).toMatchObject({ deadLettered: 0, partitions: [{ unacknowledged: 1 }] });
+  expect(app.warnings()).toContainEqual(
+    expect.objectContaining({ code: "DEAD_LETTER_FAILED", message: expect.stringContaining("non-reliable") }),
+  );
+});
 
 scenario("a dead-letter topic that does not respond delays subscribe only briefly", async (sim) => {
   const { cluster, danube } = await setUp(sim);
   await cluster.createTopic(topic);
   await cluster.createTopic(deadLetter);
-  cluster.fault({ rpc: "CreateProducer", delayMs: 60_000 });
+  cluster.fault({ rpc: "Subscribe", delayMs: 60_000 });
   const startedAt = sim.now();
   await danube.subscribe({ ...billing, deadLetter });
   expect(sim.now() - startedAt).toBeLessThan(3_000);
@@ -104,12 +92,12 @@ scenario("a requester rejects a non-reliable reply topic", async (sim) => {
   await expect(danube.createRequester({ topic })).rejects.toMatchObject(mismatch("/default/_replies is non-reliable"));
 });
 
-describe.each(["0.5", "0.15", "0.23"] as const)("a requester on Danube %s", (generation) => {
+describe("a requester", () => {
   scenario.each([
     ["non-reliable", 1],
     ["reliable", 20],
   ] as const)("sends to a %s topic with a concurrency of %i", async (sim, dispatch, expected) => {
-    const { cluster, danube } = await setUp(sim, { generation });
+    const { cluster, danube } = await setUp(sim);
     await cluster.createTopic(topic, { dispatch });
     const service = await danube.subscribe({ ...billing, type: "exclusive" });
     void service.run((message) => message.reply(message.payload));

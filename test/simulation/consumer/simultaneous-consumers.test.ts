@@ -1,13 +1,11 @@
 import { expect } from "vitest";
-import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { scenario } from "../harness/scenario.ts";
-import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const backlog = Array.from({ length: 20 }, (_, i) => i);
 
-async function expectNoDuplicates(sim: Simulation, generation: BrokerOptions["generation"]): Promise<void> {
-  const cluster = await sim.startCluster({ generation });
+scenario("two shared consumers that join simultaneously handle each message of the backlog once", async (sim) => {
+  const cluster = await sim.startCluster();
   await cluster.createTopic(topic, { dispatch: "reliable" });
   const danube = sim.spawn().connect();
   const subscribe = () => danube.subscribe({ topic, subscription: "billing", type: "shared" });
@@ -22,10 +20,4 @@ async function expectNoDuplicates(sim: Simulation, generation: BrokerOptions["ge
   }
   await sim.sleep(3_000);
   expect(handled.toSorted((a, b) => a - b)).toEqual(backlog);
-}
-
-const title = "two shared consumers that join simultaneously handle each message of the backlog once";
-
-scenario(`${title} on Danube 0.15`, (sim) => expectNoDuplicates(sim, "0.15"));
-
-scenario(`${title} on Danube 0.23`, (sim) => expectNoDuplicates(sim, "0.23"));
+});

@@ -9,9 +9,12 @@ import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const layout = { dispatch: "reliable", partitions: 3 } as const;
-const clusterOptions = { generation: "0.15", brokers: 3, faults: ["lag-is-lost"] } as const;
+const clusterOptions = { brokers: 3, faults: "0.23" } as const;
 const loads = { trickle: { count: 20, pauseMs: 100 }, burst: { count: 400, pauseMs: 0 } };
-const timings = { lateMs: Array.from({ length: 11 }, (_, step) => 200 * step), load: ["trickle", "burst"] } as const;
+const timings = {
+  lateMs: Array.from({ length: 11 }, (_, step) => 20 * step * step),
+  load: ["trickle", "burst"],
+} as const;
 const sweep = crossProduct(timings);
 
 async function startProducer(sim: Simulation, options: Partial<ProducerOptions> = layout) {
@@ -44,14 +47,12 @@ describe("on a new topic", () => {
 
   scenario.each(sweep)("a consumer that starts second loses nothing: %j", async (sim, { lateMs, load }) => {
     const { danube } = await setUp(sim, clusterOptions);
-    // Without a consumer, the broker keeps only 256 messages.
-    const count = Math.min(250, loads[load].count);
-    const publishing = startProducer(sim).then((publish) => publish({ ...loads[load], count }));
+    const publishing = startProducer(sim).then((publish) => publish(loads[load]));
     await sim.sleep(lateMs);
     const received = await startConsumer(danube, layout);
     await publishing;
     await sim.sleep(5_000);
-    expect(received.size).toBe(count);
+    expect(received.size).toBe(loads[load].count);
   });
 });
 
@@ -59,7 +60,7 @@ describe("after a broker returns empty", () => {
   const rows = pairwise({ ...timings, layoutFrom: ["both", "producer", "consumer"] });
 
   scenario.each(rows)("the topic gets its layout back: %j", async (sim, { lateMs, load, layoutFrom }) => {
-    const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+    const { cluster, danube } = await setUp(sim);
     const publish = await startProducer(sim, layoutFrom === "consumer" ? {} : layout);
     const received = await startConsumer(danube, layoutFrom === "producer" ? { dispatch: "non-reliable" } : layout);
     await publish(loads.trickle);
@@ -69,7 +70,7 @@ describe("after a broker returns empty", () => {
         .sort();
     const before = layoutIn(cluster);
 
-    const empty = await replaceWithEmpty(sim, cluster, { generation: "0.15" });
+    const empty = await replaceWithEmpty(sim, cluster);
     received.clear();
     await sim.until(() => empty.calls("TopicPartitions") > 0);
     await sim.sleep(lateMs);

@@ -13,7 +13,7 @@ const rttMs = 100;
 
 async function deploy(sim: Simulation, brokers: number, partitions: number | undefined) {
   const mode = brokers === 1 ? "standalone" : "cluster";
-  const { cluster, danube } = await setUp(sim, { generation: "0.15", brokers, mode });
+  const { cluster, danube } = await setUp(sim, { brokers, mode });
   // The topic then starts on another broker than the first seed.
   await cluster.createTopic("/default/other");
   await danube.createProducer({ ...recipe, partitions });

@@ -29,8 +29,8 @@ scenario.slow("an unconfirmed redirect does not recreate a partition before the 
   expect(await texts(await danube.subscribe(billing), 1)).toEqual(["a"]);
 });
 
-scenario("a partition's first send does not report the subscription that is being restored", async (sim) => {
-  const { cluster, app, danube, admin } = await setUp(sim, { generation: "0.15" });
+scenario("a send that joins a slow restoration causes no second warning", async (sim) => {
+  const { cluster, app, danube, admin } = await setUp(sim);
   await sim.spawn().connect().createProducer(options);
   const { send } = await danube.createProducer({ ...options, route: rotationFromZero() });
   await sim.sleep(15_000);
@@ -61,22 +61,6 @@ scenario.slow(
     const received: string[] = [];
     await (await danube.subscribe(billing)).run(({ text }) => received.push(text()), { forMs: 2_000 });
     expect(received.sort()).toEqual(["a", "b"]);
-  },
-);
-
-scenario.slow(
-  "a topic that two other clients recreate together counts as new, so its second owner is found",
-  async (sim) => {
-    const { app, danube, admin } = await setUp(sim, { brokers: 3, faults: ["overlapping-creations-assign-twice"] });
-    const layout = { topic, partitions: 2 };
-    const { send } = await danube.createProducer(layout);
-    await sim.sleep(15_000);
-    await admin.topics.delete(topic);
-    const sending = send("a");
-    await sim.sleep(300);
-    await Promise.all([sending, ...[0, 1].map(() => sim.spawn().connect().createProducer(layout))]);
-    await sim.sleep(3_000);
-    expect(app.warnings("AMBIGUOUS_OWNER")).toHaveLength(2);
   },
 );
 

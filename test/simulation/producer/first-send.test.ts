@@ -19,14 +19,14 @@ async function expectSubscribed(sim: Simulation): Promise<void> {
 
 describe("close()", () => {
   scenario("waits for the first sends of a lazy producer", async (sim) => {
-    const { app, danube } = await setUp(sim, { generation: "0.15" });
+    const { app, danube } = await setUp(sim);
     const { send } = app.modules.lazyProducer(danube, options);
     await Promise.all([send("a"), send("b"), danube.close()]);
     expect(await texts(await sim.spawn().connect().subscribe(billing), 2)).toEqual(["a", "b"]);
   });
 
   scenario("lets a running handler make the first send", async (sim) => {
-    const { cluster, app, danube } = await setUp(sim, { generation: "0.15" });
+    const { cluster, app, danube } = await setUp(sim);
     const { send } = app.modules.lazyProducer(danube, options);
     const carts = await danube.subscribe({
       topic: "/default/carts",
@@ -47,7 +47,7 @@ scenario.each([
   ["close", 0],
   ["timeout", 0],
 ])("a topic gets its subscriptions after an interruption (%s, %i partitions)", async (sim, interruption, count) => {
-  const { cluster } = await setUp(sim, { generation: "0.15" });
+  const { cluster } = await setUp(sim);
   const app = sim.spawn({ rttMs });
   const danube = app.connect();
   const controller = new AbortController();
@@ -70,7 +70,7 @@ scenario.each([
 });
 
 scenario("an early abort creates nothing", async (sim) => {
-  const { cluster } = await setUp(sim, { generation: "0.15" });
+  const { cluster } = await setUp(sim);
   const danube = sim.spawn({ rttMs }).connect();
   const controller = new AbortController();
   const creation = danube.createProducer({ ...options, signal: controller.signal }).catch(({ code }) => code);
@@ -82,7 +82,7 @@ scenario("an early abort creates nothing", async (sim) => {
 });
 
 scenario.slow("a later attempt creates the subscriptions if the client could not finish", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+  const { cluster, danube } = await setUp(sim);
   const end = cluster.fault({ rpc: "Subscribe", code: 14, message: "not now", times: 1_000 });
   await expect(danube.createProducer({ ...options, createTimeoutMs: 2_000 })).rejects.toMatchObject(
     failure("TIMEOUT", /not now/),
@@ -96,7 +96,7 @@ scenario.slow("a later attempt creates the subscriptions if the client could not
 });
 
 scenario.each([59_000, 70_000])("a process that is frozen for %i ms finishes its warm-up", async (sim, frozenMs) => {
-  await setUp(sim, { generation: "0.15" });
+  await setUp(sim);
   const app = sim.spawn({ rttMs: 450 });
   const danube = app.connect();
   const { send, ready } = app.modules.lazyProducer(danube, options);
@@ -110,7 +110,7 @@ scenario.each([59_000, 70_000])("a process that is frozen for %i ms finishes its
 });
 
 scenario("in a Worker, a later request creates the subscriptions that an earlier one has left", async (sim) => {
-  const { cluster, app, danube: reader } = await setUp(sim, { generation: "0.15" });
+  const { cluster, app, danube: reader } = await setUp(sim);
   let request = 0;
   const danube = app.modules.connectInWorker({ brokers: cluster.urls, onEvent() {} }, () => request);
   const { send } = app.modules.lazyProducer(danube, options);
@@ -118,8 +118,7 @@ scenario("in a Worker, a later request creates the subscriptions that an earlier
   cluster.fault({ rpc: "Subscribe", delayMs: 3_600_000 });
   await expect(send("first", { timeoutMs: 1_000 })).rejects.toMatchObject({ outcome: "not-sent" });
   request++;
-  // The hung Subscribe holds other requests for 10 s.
-  await send("second", { timeoutMs: 10_000 });
+  await send("second", { timeoutMs: 1_000 });
   expect(await texts(await reader.subscribe(billing), 1)).toEqual(["second"]);
 });
 
@@ -147,7 +146,7 @@ scenario("sends with a short timeout join one creation", async (sim) => {
 });
 
 scenario.each([false, true])("a creation that nothing awaits ends with its broker (proxy: %s)", async (sim, proxy) => {
-  const { cluster } = await setUp(sim, { generation: "0.15", proxy });
+  const { cluster } = await setUp(sim, { proxy });
   const app = sim.spawn({ rttMs });
   cluster.fault({ rpc: "CreateProducer", delayMs: 5_000 });
   const { send } = app.modules.lazyProducer(app.connect(), options);
@@ -155,17 +154,6 @@ scenario.each([false, true])("a creation that nothing awaits ends with its broke
   await cluster.kill(0);
   await sim.sleep(3_000);
   expect(app.handles().referenced).toBe(0);
-});
-
-scenario("a producer with admin gives its subscriptions the policy that a consumer with admin would", async (sim) => {
-  const { app, danube, admin } = await setUp(sim, { generation: "0.15" });
-  await danube.createProducer({ ...options, partitions: 2, admin });
-  await danube.subscribe({ topic, subscription: "mail", admin });
-  const policy = await admin.subscriptions.failurePolicy(`${topic}-part-1`, "billing");
-  expect(policy).toEqual(await admin.subscriptions.failurePolicy(topic, "mail"));
-  expect(policy?.ackTimeoutMs).toBe(600_000);
-  expect((await admin.subscriptions.list(topic)).sort()).toEqual(["billing", "mail"]);
-  expect(app.warnings()).toEqual([]);
 });
 
 scenario.each([

@@ -8,16 +8,15 @@ const topic = "/default/orders";
 const billing = { topic, subscription: "billing" };
 const subscriptions = [{ name: "billing" }];
 const grown = { topic, partitions: 4, grow: true };
-const generations = ["0.15", "0.17", "0.23"] as const;
 
 const namesIn = (cluster: SimulatedCluster) => cluster.topics().map((info) => info.topic);
 
-describe.each(generations)("a rejected grow adds no partition (Danube %s)", (generation) => {
+describe("a rejected grow adds no partition", () => {
   scenario.each([
     ["reliable", "non-reliable"],
     ["non-reliable", "reliable"],
   ])("a %s topic, requested as %s", async (sim, actual, dispatch) => {
-    const { cluster, danube } = await setUp(sim, { generation, brokers: 3 });
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
     await cluster.createTopic(topic, { partitions: 2, dispatch: actual });
     await expect(danube.createProducer({ ...grown, dispatch })).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
     await sim.sleep(1_000);
@@ -26,7 +25,7 @@ describe.each(generations)("a rejected grow adds no partition (Danube %s)", (gen
   });
 
   scenario("another schema", async (sim) => {
-    const { app, cluster, danube } = await setUp(sim, { generation, brokers: 3 });
+    const { app, cluster, danube } = await setUp(sim, { brokers: 3 });
     await danube.createProducer({ topic, partitions: 2, schema: app.modules.text("orders") });
     const mismatched = danube.createProducer({
       ...grown,
@@ -51,7 +50,7 @@ scenario.each([
 });
 
 scenario("does not fill a gap with a partition of another dispatch strategy", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.15" });
+  const { cluster, danube } = await setUp(sim);
   await cluster.createTopic(`${topic}-part-1`);
   const mismatched = danube.createProducer({ topic, dispatch: "non-reliable" });
   await expect(mismatched).rejects.toMatchObject({ code: "DISPATCH_MISMATCH" });
@@ -59,45 +58,44 @@ scenario("does not fill a gap with a partition of another dispatch strategy", as
 });
 
 describe("a retry completes an interrupted growth", () => {
-  scenario.slow.each([
-    ["0.15", "Subscribe"],
-    ["0.17", "ListSubscriptions"],
-    ["0.23", "SeekSubscription"],
-    ["0.23", "SetSubscriptionFailurePolicy"],
-  ])("Danube %s, after %s has timed out", async (sim, generation, rpc) => {
-    const { cluster, danube, admin } = await setUp(sim, { generation, brokers: 3 });
-    await cluster.createTopic(topic, { partitions: 2 });
-    await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 77_000 });
-    await (await danube.subscribe(billing)).close();
-    const options = generation === "0.15" ? { ...grown, subscriptions } : grown;
+  scenario.slow.each(["ListSubscriptions", "SeekSubscription", "SetSubscriptionFailurePolicy"])(
+    "after %s has timed out",
+    async (sim, rpc) => {
+      const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
+      await cluster.createTopic(topic, { partitions: 2 });
+      await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 77_000 });
+      await (await danube.subscribe(billing)).close();
 
-    const heal = cluster.fault({ rpc, code: 14, message: "unavailable", times: 1_000 });
-    const interrupted = sim.spawn().connect();
-    await expect(interrupted.createProducer({ ...options, createTimeoutMs: 5_000 })).rejects.toMatchObject({
-      code: "TIMEOUT",
-    });
-    await interrupted.close();
-    heal();
+      const heal = cluster.fault({ rpc, code: 14, message: "unavailable", times: 1_000 });
+      const interrupted = sim.spawn().connect();
+      await expect(interrupted.createProducer({ ...grown, createTimeoutMs: 5_000 })).rejects.toMatchObject({
+        code: "TIMEOUT",
+      });
+      await interrupted.close();
+      heal();
 
-    const { send } = await danube.createProducer(options);
-    await Promise.all(numberedTexts(20).map((text) => send(text)));
-    expect((await texts(await danube.subscribe(billing), 20)).sort()).toEqual(numberedTexts(20).sort());
-    expect(warningsOf(danube)).toEqual([]);
-    if (generation !== "0.15") {
+      const { send } = await danube.createProducer(grown);
+      await Promise.all(numberedTexts(20).map((text) => send(text)));
+      expect((await texts(await danube.subscribe(billing), 20)).sort()).toEqual(numberedTexts(20).sort());
+      expect(warningsOf(danube)).toEqual([]);
       const policy = await admin.subscriptions.failurePolicy(`${topic}-part-3`, "billing");
       expect(policy).toMatchObject({ ackTimeoutMs: 77_000 });
-    }
-  });
+    },
+  );
 
-  scenario.each(["exclusive", "failover"] as const)("Danube 0.15, with a listed %s subscription", async (sim, type) => {
-    const { cluster, danube } = await setUp(sim, { generation: "0.15" });
-    await cluster.createTopic(topic, { partitions: 4 });
-    await (await danube.subscribe({ ...billing, type, partitions: [0, 1] })).close();
-    const { send } = await danube.createProducer({ ...grown, subscriptions: [{ name: "billing", type }] });
-    await Promise.all(numberedTexts(20).map((text) => send(text)));
-    expect(warningsOf(danube)).toEqual([]);
-    expect((await texts(await danube.subscribe({ ...billing, type }), 20)).sort()).toEqual(numberedTexts(20).sort());
-  });
+  scenario.each(["exclusive", "key-shared"] as const)(
+    "without ManageTopic, for a listed %s subscription",
+    async (sim, type) => {
+      const { cluster, danube } = await setUp(sim);
+      cluster.fault({ rpc: "ListSubscriptions", ...denied, times: 100 });
+      await cluster.createTopic(topic, { partitions: 4 });
+      await (await danube.subscribe({ ...billing, type, partitions: [0, 1] })).close();
+      const { send } = await danube.createProducer({ ...grown, subscriptions: [{ name: "billing", type }] });
+      await Promise.all(numberedTexts(20).map((text) => send(text)));
+      expect(warningsOf(danube)).toEqual([]);
+      expect((await texts(await danube.subscribe({ ...billing, type }), 20)).sort()).toEqual(numberedTexts(20).sort());
+    },
+  );
 
   scenario("delivers what another producer has sent to a new partition in the meantime", async (sim) => {
     const { cluster, danube } = await setUp(sim);
@@ -109,8 +107,9 @@ describe("a retry completes an interrupted growth", () => {
     expect((await texts(await danube.subscribe(billing), 2)).sort()).toEqual(["early", "late"]);
   });
 
-  scenario("names the subscriptions that Danube 0.15 cannot copy, if admin is set", async (sim) => {
-    const { app, cluster, danube, admin } = await setUp(sim, { generation: "0.15" });
+  scenario("names the subscriptions that it cannot copy, if admin is set", async (sim) => {
+    const { app, cluster, danube, admin } = await setUp(sim);
+    cluster.fault({ rpc: "SeekSubscription", ...denied, times: 100 });
     await cluster.createTopic(topic, { partitions: 4 });
     await (await danube.subscribe({ ...billing, partitions: [0, 1] })).close();
     await danube.createProducer({ ...grown, admin });
@@ -118,14 +117,13 @@ describe("a retry completes an interrupted growth", () => {
   });
 });
 
-scenario.each([...generations, "0.19 without ManageTopic"])(
-  "grow changes nothing in a complete topic, and does not warn (Danube %s)",
-  async (sim, version) => {
-    const generation = version.slice(0, 4) as (typeof generations)[number];
-    const { cluster, danube } = await setUp(sim, { generation, brokers: 3 });
+scenario.each([true, false])(
+  "grow changes nothing in a complete topic, and does not warn (ManageTopic: %s)",
+  async (sim, canManage) => {
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
     await cluster.createTopic(topic, { partitions: 4 });
     await danube.subscribe(billing);
-    if (version !== generation) {
+    if (!canManage) {
       cluster.fault({ rpc: "ListSubscriptions", ...denied });
     }
     const writes = () =>

@@ -4,19 +4,16 @@ import { scenario } from "../harness/scenario.ts";
 
 const topic = "/default/orders";
 
-scenario.each(["0.15", "0.17"])(
-  "recreates a topic that is deleted during producer creation on Danube %s",
-  async (sim, generation) => {
-    const { cluster, danube, admin } = await setUp(sim, { generation });
-    await cluster.createTopic(topic, { dispatch: "reliable" });
-    cluster.fault({ rpc: "CreateProducer", delayMs: 300 });
-    const producer = danube.createProducer({ topic });
-    await sim.until(() => cluster.calls("CreateProducer") === 1);
-    expect(await admin.topics.delete(topic)).toBe(true);
-    expect(await producer).toMatchObject({ dispatch: "non-reliable" });
-    expect(cluster.topics()).toMatchObject([{ topic, dispatch: "non-reliable" }]);
-  },
-);
+scenario("recreates a topic that is deleted during producer creation", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim);
+  await cluster.createTopic(topic, { dispatch: "reliable" });
+  cluster.fault({ rpc: "CreateProducer", delayMs: 300 });
+  const producer = danube.createProducer({ topic });
+  await sim.until(() => cluster.calls("CreateProducer") === 1);
+  expect(await admin.topics.delete(topic)).toBe(true);
+  expect(await producer).toMatchObject({ dispatch: "non-reliable" });
+  expect(cluster.topics()).toMatchObject([{ topic, dispatch: "non-reliable" }]);
+});
 
 scenario("keeps messages if the topic owner is killed during producer creation", async (sim) => {
   const cluster = await sim.startCluster({ brokers: 2, failoverMs: 500 });

@@ -1,8 +1,8 @@
-import type { Interceptor } from "@connectrpc/connect";
 import { describe, expect } from "vitest";
 import type { SubscriptionType } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { denied, setUp, warningsOf } from "../fixture.ts";
+import { crossProduct } from "../../support/tables.ts";
+import { setUp, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -12,7 +12,7 @@ const messages = ["a", "b", "c", "d", "e", "f"];
 
 /** Creates a topic that has only the subscription `billing`. */
 async function existingTopic(sim: Simulation, partitions: number | undefined, broker?: BrokerOptions) {
-  const fixture = await setUp(sim, { generation: "0.15", brokers: 3, ...broker });
+  const fixture = await setUp(sim, { brokers: 3, ...broker });
   await fixture.danube.createProducer({ topic, partitions, subscriptions: [{ name: "billing" }] });
   return fixture;
 }
@@ -54,25 +54,13 @@ describe.each([undefined, 3])("a subscription that an existing topic lacks (part
     expect(cluster.calls("Subscribe") - before).toBe(partitions ?? 1);
     expect(await retained(sim)).toEqual(messages);
   });
-
-  scenario.each(["exclusive", "failover", "key-shared"] as const)(
-    "is only reported in a cluster if it is %s",
-    async (sim, type) => {
-      const { cluster } = await existingTopic(sim, partitions);
-      const before = cluster.calls("Subscribe");
-      const danube = sim.spawn().connect();
-      const { send } = await danube.createProducer({ topic, subscriptions: [{ name: "mail", type }] });
-      await Promise.all(messages.map((text) => send(text)));
-      expect([warningsOf(danube), cluster.calls("Subscribe")]).toEqual([["SUBSCRIPTION_MISSING"], before]);
-    },
-  );
 });
 
-describe.each([undefined, 3])("on a standalone broker (partitions: %s)", (partitions) => {
+describe.each(crossProduct({ brokers: [1, 3], partitions: [undefined, 3] }))("%j", ({ brokers, partitions }) => {
   const listing = (type: SubscriptionType) => ({ topic, subscriptions: [{ name: "mail", type }] });
 
   scenario.each(["exclusive", "failover", "key-shared"] as const)("a missing %s one is created", async (sim, type) => {
-    await existingTopic(sim, partitions, { brokers: 1, faults: "0.15.1" });
+    await existingTopic(sim, partitions, { brokers, faults: "0.23" });
     const danube = sim.spawn().connect();
     const { send } = await danube.createProducer(listing(type));
     await Promise.all(messages.map((text) => send(text)));
@@ -82,7 +70,7 @@ describe.each([undefined, 3])("on a standalone broker (partitions: %s)", (partit
   scenario.each(["exclusive", "failover"] as const)(
     "an offline, named %s consumer keeps its place",
     async (sim, type) => {
-      const { cluster, danube } = await existingTopic(sim, partitions, { brokers: 1, faults: "0.15.1" });
+      const { cluster, danube } = await existingTopic(sim, partitions, { brokers, faults: "0.23" });
       await (await danube.subscribe({ topic, subscription: "mail", type, name: "mail-1" })).close();
       const before = cluster.calls("Subscribe");
       const { send } = await sim.spawn().connect().createProducer(listing(type));
@@ -90,16 +78,6 @@ describe.each([undefined, 3])("on a standalone broker (partitions: %s)", (partit
       expect([cluster.calls("Subscribe") - before, await retained(sim, type, "mail-1")]).toEqual([0, messages]);
     },
   );
-
-  scenario("a refusal names deployTopic", async (sim) => {
-    const { cluster } = await existingTopic(sim, partitions, { brokers: 1 });
-    cluster.fault({ rpc: "Subscribe", ...denied, times: 100 });
-    const creating = sim.spawn().connect().createProducer(listing("exclusive"));
-    await expect(creating.then(({ send }) => send("a"))).rejects.toMatchObject({
-      code: "PERMISSION_DENIED",
-      message: expect.stringMatching(/subscription mail of .* deployTopic/),
-    });
-  });
 });
 
 describe("on a standalone broker with partitions", () => {
@@ -113,8 +91,7 @@ describe("on a standalone broker with partitions", () => {
     const other = sim.spawn().connect();
     const { send } = await other.createProducer(mail);
     await Promise.all(messages.map((text) => send(text)));
-    expect(warningsOf(other)).toEqual(["SUBSCRIPTION_MISSING"]);
-    await expect(sim.spawn().connect().subscribe(named)).resolves.toBeDefined();
+    expect([await retained(sim, "exclusive", "mail-1"), warningsOf(other)]).toEqual([messages, []]);
   });
 
   scenario.each([0, 5_000])("producers that send to one partition each lose nothing (%i ms apart)", async (sim, ms) => {
@@ -129,42 +106,9 @@ describe("on a standalone broker with partitions", () => {
   });
 });
 
-describe("a broker that may have reloaded the topic gets no exclusive consumer", () => {
-  const consumer = { topic, subscription: "mail", type: "exclusive", name: "mail-1" } as const;
-
-  scenario.each<[string, BrokerOptions]>([
-    ["a cluster of one broker", { generation: "0.15", mode: "cluster" }],
-    ["a standalone Danube 0.23 without ManageTopic", { generation: "0.23" }],
-  ])("%s", async (sim, _, broker) => {
-    const { cluster, danube } = await existingTopic(sim, undefined, { ...broker, brokers: 1 });
-    await (await danube.subscribe(consumer)).close();
-    await cluster.restart(0);
-    await sim.sleep(5_000);
-    cluster.fault({ rpc: "ExplainConsumerStall", ...denied, times: 100 });
-    const app = sim.spawn();
-    await app.connect().createProducer({ topic, subscriptions: [{ name: "mail", type: "exclusive" }] });
-    expect(app.warnings().map(({ message }) => message)).toEqual([expect.stringContaining("deployTopic()")]);
-    await expect(danube.subscribe(consumer)).resolves.toBeDefined();
-  });
-});
-
-scenario("Danube 0.17 or later may reload topics, even if it does not find an owner for a namespace", async (sim) => {
-  const { cluster } = await existingTopic(sim, undefined, { generation: "0.17", brokers: 1 });
-  cluster.fault({ rpc: "ExplainConsumerStall", ...denied, times: 100 });
-  const app = sim.spawn();
-  const interceptors: Interceptor[] = [
-    (next) => (request) =>
-      !request.stream && Reflect.get(request.message, "topic") === "/default/"
-        ? next({ ...request, message: { ...request.message, topic: "/default/none" } as never })
-        : next(request),
-  ];
-  await app.connect({ interceptors }).createProducer({ topic, subscriptions: [{ name: "mail", type: "exclusive" }] });
-  expect(app.warnings().map(({ code }) => code)).toEqual(["SUBSCRIPTION_MISSING"]);
-});
-
 describe.each([undefined, 3])("a subscription that has moved with its topic (partitions: %s)", (partitions) => {
   scenario.each(["exclusive", "failover"] as const)("stays open to a named %s consumer", async (sim, type) => {
-    const { admin, danube } = await setUp(sim, { generation: "0.15", brokers: 3 });
+    const { admin, danube } = await setUp(sim, { brokers: 3 });
     const consumer = { topic, subscription: "mail", type, name: "mail-1" };
     const first = await danube.subscribe({ ...consumer, create: { dispatch: "reliable", partitions } });
     await first.close();
@@ -176,55 +120,21 @@ describe.each([undefined, 3])("a subscription that has moved with its topic (par
   });
 });
 
-scenario("a named consumer of an exclusive subscription that a producer created is told the cure", async (sim) => {
-  const { danube } = await setUp(sim, { generation: "0.15" });
-  await danube.createProducer({ topic, subscriptions: [{ name: "mail", type: "exclusive" }] });
-  const consumer = { topic, subscription: "mail", type: "exclusive" } as const;
-  await expect(danube.subscribe({ ...consumer, name: "mail-1" })).rejects.toMatchObject({
-    code: "EXCLUSIVE_CONSUMER",
-    message: expect.stringContaining('omit "name"'),
-  });
-  await expect(danube.subscribe(consumer)).resolves.toBeDefined();
+scenario("createProducer waits out an outage of Subscribe", async (sim) => {
+  const { cluster } = await existingTopic(sim, 3);
+  const end = cluster.fault({ rpc: "Subscribe", code: 14, message: "not now", times: 10_000 });
+  const creating = sim.spawn().connect().createProducer(options);
+  await sim.sleep(20_000);
+  end();
+  await (await creating).send("a");
+  expect(await retained(sim)).toEqual(["a"]);
 });
 
-describe("a partition whose subscription cannot be created", () => {
-  scenario("rejects sends while the broker refuses", async (sim) => {
-    const { cluster } = await existingTopic(sim, 3);
-    const { send } = await sim.spawn().connect().createProducer(options);
-    const end = cluster.fault({ rpc: "Subscribe", ...denied, times: 100 });
-    await expect(send("a", { key: "k" })).rejects.toMatchObject({ code: "PERMISSION_DENIED", outcome: "not-sent" });
-    end();
-    await send("b", { key: "k" });
-    expect(await retained(sim)).toEqual(["b"]);
-  });
-
-  scenario("holds its messages back during an outage that outlasts the check", async (sim) => {
-    const { cluster } = await existingTopic(sim, 3);
-    const { send } = await sim.spawn().connect().createProducer(options);
-    const end = cluster.fault({ rpc: "Subscribe", code: 14, message: "not now", times: 10_000 });
-    const sending = send("a");
-    await sim.sleep(40_000);
-    end();
-    await sending;
-    expect(await retained(sim)).toEqual(["a"]);
-  });
-});
-
-scenario("a broker without Nack gets no consumer that could displace a running one", async (sim) => {
-  const { cluster, danube } = await setUp(sim, { generation: "0.5" });
-  await danube.subscribe({ topic, subscription: "mail", type: "exclusive", create: { dispatch: "reliable" } });
-  const before = cluster.calls("Subscribe");
-  const other = sim.spawn().connect();
-  await other.createProducer({ topic, subscriptions: [{ name: "mail", type: "exclusive" }] });
-  expect([warningsOf(other), cluster.calls("Subscribe")]).toEqual([["SUBSCRIPTION_MISSING"], before]);
-});
-
-scenario.slow("createProducer waits for more temporary consumers than a connection may reset at once", async (sim) => {
-  const { danube } = await setUp(sim, { generation: "0.15", faults: "0.15.1" });
+scenario.slow("the last of 300 subscriptions receives every message at once", async (sim) => {
+  const { danube } = await setUp(sim, { faults: "0.23" });
   const subscriptions = Array.from({ length: 300 }, (_, i) => ({ name: `service-${i}` }));
   const { send } = await danube.createProducer({ topic, subscriptions });
   const last = await sim.spawn().connect().subscribe({ topic, subscription: "service-299", name: "live" });
-  // A temporary consumer that is still connected would take every second message.
   await Promise.all(messages.map((text) => send(text)));
   const { handled } = await last.run(() => {}, { forMs: 200 });
   expect(handled).toBe(messages.length);

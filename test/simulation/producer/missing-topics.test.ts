@@ -58,11 +58,7 @@ const producers = {
 
 describe("a topic that goes missing", () => {
   const rows = pairwise({
-    brokerOptions: [
-      { generation: "0.15", brokers: 1 },
-      { generation: "0.15", brokers: 3 },
-      { generation: "0.23", brokers: 3 },
-    ] as BrokerOptions[],
+    brokerOptions: [{ brokers: 1 }, { brokers: 3 }] as BrokerOptions[],
     event: ["deletion", "empty broker", "recreation"],
     kind: Object.keys(producers) as (keyof typeof producers)[],
     replicas: [1, 3],
@@ -112,9 +108,9 @@ describe("a topic that goes missing", () => {
   });
 });
 
-describe.each(["0.15", "0.23"] as const)("a deleted topic on Danube %s", (generation) => {
+describe("a deleted topic", () => {
   async function deleteUnder(sim: Simulation, settings: ProducerOptions = options, brokerOptions?: BrokerOptions) {
-    const fixture = await setUp(sim, { generation, brokers: 3, ...brokerOptions });
+    const fixture = await setUp(sim, { brokers: 3, ...brokerOptions });
     await fixture.cluster.createTopic(topic, { dispatch: "reliable", partitions: 3 });
     await retained(sim);
     const { send } = await fixture.danube.createProducer(settings);
@@ -188,7 +184,7 @@ describe.each(["0.15", "0.23"] as const)("a deleted topic on Danube %s", (genera
   });
 
   scenario.slow("is completed if the producer's own registration has recreated a partition", async (sim) => {
-    const { cluster, danube, admin } = await setUp(sim, { generation, brokers: 3 });
+    const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
     const { send } = await danube.createProducer({ ...options, route: () => 0 });
     await cluster.moveTopic(`${topic}-part-0`, (ownerOf(cluster, `${topic}-part-0`) + 1) % 3);
     cluster.fault({ rpc: "CreateProducer", delayMs: 3_000 });
@@ -200,8 +196,8 @@ describe.each(["0.15", "0.23"] as const)("a deleted topic on Danube %s", (genera
     expect(await retained(sim)).toEqual(["a"]);
   });
 
-  scenario.slow("holds back the client's other producers until it is restored", async (sim) => {
-    const { cluster, danube, admin } = await setUp(sim, { generation, brokers: 3 });
+  scenario.slow("keeps what the client's other producers send while it is restored", async (sim) => {
+    const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
     const [first, second] = [await danube.createProducer(options), await danube.createProducer({ topic })];
     await admin.topics.delete(topic);
     cluster.fault({ rpc: "Subscribe", delayMs: 300, times: 3 });
@@ -249,7 +245,7 @@ describe.each(["0.15", "0.23"] as const)("a deleted topic on Danube %s", (genera
   scenario.slow.each([options, { topic, partitions: 3 }])(
     "is restored from a cache entry: %j",
     async (sim, settings) => {
-      const { app, cluster, admin } = await setUp(sim, { generation, brokers: 3 });
+      const { app, cluster, admin } = await setUp(sim, { brokers: 3 });
       const store = new Map<string, string>();
       const cache = app.modules.cacheIn({ get: (key) => store.get(key), put: (key, value) => store.set(key, value) });
       await app.connect({ cache }).createProducer(settings);

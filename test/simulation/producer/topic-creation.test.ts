@@ -1,18 +1,18 @@
 import { describe, expect } from "vitest";
-import { ownerOf, setUp, shortWaitMs, warningsOf } from "../fixture.ts";
+import { setUp, shortWaitMs, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 
-describe.each(["0.15", "0.23"] as const)("a call that is creating a topic (Danube %s)", (generation) => {
+describe("a call that is creating a topic", () => {
   scenario.each([
     ["an abort", "CANCELED"],
     ["close()", "CLOSED"],
     ["createTimeoutMs", "TIMEOUT"],
     ["attemptTimeoutMs", "TIMEOUT"],
   ])("is not reset by %s", async (sim, cause, code) => {
-    const { app, cluster } = await setUp(sim, { generation, brokers: 3, faults: ["canceled-creation-orphans-topic"] });
+    const { app, cluster } = await setUp(sim, { brokers: 3, faults: ["canceled-creation-orphans-topic"] });
     const danube = app.connect(
       cause === "attemptTimeoutMs" ? { attemptTimeoutMs: 100, backoff: () => shortWaitMs } : {},
     );
@@ -75,7 +75,7 @@ scenario("does not start to create a topic after an abort", async (sim) => {
 
 describe("a topic that its owner has not loaded yet", () => {
   async function assigned(sim: Simulation, loadMs: number) {
-    const fixture = await setUp(sim, { generation: "0.15", brokers: 3, loadMs });
+    const fixture = await setUp(sim, { brokers: 3, loadMs });
     await fixture.admin.topics.create(topic, { dispatch: "reliable" });
     return fixture;
   }
@@ -90,16 +90,8 @@ describe("a topic that its owner has not loaded yet", () => {
     expect(warningsOf(danube)).toEqual([]);
   });
 
-  scenario("is loaded by the client after two seconds", async (sim) => {
-    const { cluster, danube } = await assigned(sim, 60_000);
-    const startedAt = sim.now();
-    await (await danube.createProducer({ topic, dispatch: "reliable" })).send("order");
-    expect(sim.now() - startedAt).toBeLessThan(2_500);
-    expect(cluster.topics()).toMatchObject([{ servedBy: [ownerOf(cluster, topic)] }]);
-  });
-
   scenario("is not loaded by the client that has created it", async (sim) => {
-    const { cluster, danube } = await setUp(sim, { generation: "0.15", brokers: 3, loadMs: 500 });
+    const { cluster, danube } = await setUp(sim, { brokers: 3, loadMs: 500 });
     const creating = danube.createProducer({ topic });
     await sim.sleep(490);
     expect(cluster.topics()).toMatchObject([{ servedBy: [] }]);
@@ -116,8 +108,7 @@ scenario.each(["CreateProducer", "Subscribe"])(
     await sim.sleep(100);
     const startedAt = sim.now();
     await danube.close();
-    // A consumer gets another second to be released.
-    expect(sim.now() - startedAt).toBeLessThan(rpc === "Subscribe" ? 6_050 : 5_050);
+    expect(sim.now() - startedAt).toBeLessThan(5_050);
   },
 );
 

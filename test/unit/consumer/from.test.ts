@@ -5,6 +5,8 @@ import { createFixture, denied, failure, pollOptions, texts, warningsOf } from "
 
 const topic = "/default/orders";
 const late = { topic, subscription: "late", from: "beginning" } as const;
+/** Unlike the beginning, an offset takes a seek. */
+const sought = { ...late, from: 0 };
 
 async function filled(count: number, options?: Parameters<typeof createFixture>[0]) {
   const all = await createFixture(options);
@@ -17,8 +19,8 @@ async function filled(count: number, options?: Parameters<typeof createFixture>[
   return all;
 }
 
-describe.each(["0.17", "0.23"] as const)("Danube %s with its known bugs", { timeout: 30_000 }, (generation) => {
-  const options = { generation, brokers: 3, faults: generation };
+describe("with the known bugs of brokers", { timeout: 30_000 }, () => {
+  const options = { brokers: 3, faults: "0.23" } as const;
 
   test.each(["exclusive", "shared", "key-shared"] as const)(
     "delivers an hour-old backlog in order (%s subscription)",
@@ -31,25 +33,25 @@ describe.each(["0.17", "0.23"] as const)("Danube %s with its known bugs", { time
     },
   );
 
-  test.each(["late", "team/late"])(
-    "keeps the cursor of subscription %s when the topic moves to another broker",
+  test.each([late, sought, { ...late, subscription: "team/late" }, { ...sought, subscription: "team/late" }])(
+    "keeps the cursor when the topic moves to another broker: %j",
     async (subscription) => {
       const { danube, broker } = await filled(4, options);
-      const first = await danube.subscribe({ ...late, subscription });
+      const first = await danube.subscribe(subscription);
       await texts(first, 2);
       await first.close();
       await broker.moveTopic(topic, ((broker.topics()[0]?.owner as number) + 1) % 3);
-      expect(await texts(await danube.subscribe({ ...late, subscription }), 2)).toEqual(numberedTexts(2, 2));
-      expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([1, []]);
+      expect(await texts(await danube.subscribe(subscription), 2)).toEqual(numberedTexts(2, 2));
+      expect(warningsOf(danube)).toEqual([]);
     },
   );
 
   test("a replica keeps consuming when another replica's seek request arrives late", async () => {
     const { danube, client, broker } = await filled(30, options);
     broker.fault({ rpc: "SeekSubscription", delayMs: 700 });
-    const slow = client().subscribe(late);
+    const slow = client().subscribe(sought);
     await expect.poll(() => broker.calls("SeekSubscription"), pollOptions).toBe(1);
-    const fast = await danube.subscribe(late);
+    const fast = await danube.subscribe(sought);
     const received = await texts(fast, 5);
     await (await slow).close();
     expect([...received, ...(await texts(fast, 25))].sort()).toEqual(numberedTexts(30).sort());
@@ -67,22 +69,23 @@ test("keeps the subscription's position across a broker restart", async () => {
 
 test.each(["SeekSubscription", "Subscribe"] as const)("a failed %s call does not corrupt the cursor", async (rpc) => {
   const { danube, broker } = await filled(2);
-  broker.fault({ rpc, ...denied, times: 1 });
-  await expect(danube.subscribe(late)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
-  expect(await texts(await danube.subscribe(late), 2)).toEqual(numberedTexts(2));
+  // The first Subscribe only checks the dispatch.
+  broker.fault({ rpc, ...denied, times: rpc === "Subscribe" ? 2 : 1 });
+  await expect(danube.subscribe(sought)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
+  expect(await texts(await danube.subscribe(sought), 2)).toEqual(numberedTexts(2));
 });
 
-test.each(["0.17", "0.23"] as const)("seeks only on newly created subscriptions (Danube %s)", async (generation) => {
-  const { danube, admin, broker } = await filled(3, { generation });
+test("seeks only on newly created subscriptions", async () => {
+  const { danube, admin, broker } = await filled(3);
   await danube.subscribe({ topic, subscription: "team/one" });
-  expect(await texts(await danube.subscribe({ ...late, subscription: "team" }), 3)).toEqual(numberedTexts(3));
+  expect(await texts(await danube.subscribe({ ...sought, subscription: "team" }), 3)).toEqual(numberedTexts(3));
   expect(warningsOf(danube)).toEqual([]);
 
   await admin.subscriptions.seek(topic, "sought", 2);
-  expect(await texts(await danube.subscribe({ ...late, subscription: "sought" }), 1)).toEqual(numberedTexts(1, 2));
+  expect(await texts(await danube.subscribe({ ...sought, subscription: "sought" }), 1)).toEqual(numberedTexts(1, 2));
   // After a restart, a subscription with a backlog looks the same.
   await admin.subscriptions.setFailurePolicy(topic, "late", {});
-  await danube.subscribe(late);
+  await danube.subscribe(sought);
   expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, []]);
 });
 
@@ -98,7 +101,7 @@ test.each(["beginning", new Date()] as const)("keeps the backlog after a restart
 
 describe("with storage too slow for the broker's timestamp search", () => {
   async function slow() {
-    const all = await filled(5, { generation: "0.17", faults: ["cold-reads-give-up"] });
+    const all = await filled(5, { faults: ["cold-reads-give-up"] });
     const from = new Date(Date.now() - 1_000);
     // The search reads pages of 1,000 messages, and the second page is cold.
     const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 60_000);
@@ -127,7 +130,7 @@ describe("with storage too slow for the broker's timestamp search", () => {
   });
 
   test("peek() and timeRange() retry incomplete reads", async () => {
-    const { admin } = await filled(5, { generation: "0.17", faults: ["cold-reads-give-up"] });
+    const { admin } = await filled(5, { faults: ["cold-reads-give-up"] });
     expect((await admin.topics.peek(topic, { from: 1 })).map(({ text }) => text())).toEqual(numberedTexts(4, 1));
     const [range] = await admin.topics.timeRange(topic);
     expect(range?.first?.publishedAt).toEqual(range?.last?.publishedAt);
@@ -165,13 +168,13 @@ test('creates no subscription if the "from" option cannot be applied', async () 
   await expectRejection({ topic: "/default/parts", from: 0 }).toMatchObject(
     failure("TOPIC_CONFLICT", /are per partition/),
   );
-  await expectRejection({ topic: "/default/live" }).toMatchObject({ code: "DISPATCH_MISMATCH" });
+  for (const from of ["beginning", 0]) {
+    await expectRejection({ topic: "/default/live", from }).toMatchObject(failure("DISPATCH_MISMATCH", /"from"/));
+  }
   for (const from of ["earliest", -1, 1.5, new Date(Number.NaN), null]) {
     await expectRejection({ from }).toThrow(TypeError);
   }
   broker.fault({ rpc: "ListSubscriptions", ...denied, times: 1 });
-  await expectRejection({}).toMatchObject(failure("PERMISSION_DENIED", /ManageTopic on \/default\/orders/));
+  await expectRejection({ from: 0 }).toMatchObject(failure("PERMISSION_DENIED", /ManageTopic on \/default\/orders/));
   expect(await admin.subscriptions.list(topic)).toEqual([]);
-  const old = await filled(1, { generation: "0.15" });
-  await expect(old.danube.subscribe(late)).rejects.toMatchObject(failure("UNSUPPORTED", /0\.17.*createProducer/));
 });

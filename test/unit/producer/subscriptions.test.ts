@@ -25,8 +25,8 @@ function client({ urls }: EmbeddedBroker, options: Partial<ConnectOptions> = {})
   return { danube, events, warnings };
 }
 
-function createAdmin({ urls, adminUrl }: EmbeddedBroker) {
-  const admin = connectAdmin({ url: adminUrl ?? (urls[0] as string) });
+function createAdmin({ urls }: EmbeddedBroker) {
+  const admin = connectAdmin({ url: urls[0] as string });
   onTestFinished(() => admin.close());
   return admin;
 }
@@ -52,30 +52,23 @@ async function publishAndRead(broker: EmbeddedBroker, options: Partial<ProducerO
   return {
     producer,
     read,
-    warnings: [...warnings(), ...worker.warnings()].filter((warning) => !/^KEY_SHARED/.test(warning)),
+    warnings: [...warnings(), ...worker.warnings()],
   };
 }
 
-describe.each(["0.15", "0.23"] as const)("Danube %s", (generation) => {
-  // The key-shared case takes seconds and does not differ between the versions.
-  test.each(generation === "0.15" ? types : types.slice(0, 3))(
-    "delivers messages published before the %s consumer starts",
-    { tags: "sampled" },
-    async (type) => {
-      const subscriptions = [{ name: "billing", type }];
-      const { producer, read, warnings } = await publishAndRead(await start({ generation }), { subscriptions }, [
-        "billing",
-      ]);
-      expect(producer.dispatch).toBe("reliable");
-      expect(read).toEqual([texts]);
-      expect(warnings).toEqual([]);
-    },
-  );
+describe("a new topic", () => {
+  test.each(types)("delivers messages published before the %s consumer starts", { tags: "sampled" }, async (type) => {
+    const subscriptions = [{ name: "billing", type }];
+    const { producer, read, warnings } = await publishAndRead(await start(), { subscriptions }, ["billing"]);
+    expect(producer.dispatch).toBe("reliable");
+    expect(read).toEqual([texts]);
+    expect(warnings).toEqual([]);
+  });
 
   test("creates several subscriptions on all partitions", async () => {
     const subscriptions = [{ name: "billing", type: "exclusive" as const }, { name: "mail" }];
     const options = { subscriptions, partitions: 3, order: "key" as const };
-    const { read, warnings } = await publishAndRead(await start({ generation }), options, ["billing", "mail"]);
+    const { read, warnings } = await publishAndRead(await start(), options, ["billing", "mail"]);
     expect(read).toEqual([texts, texts]);
     expect(warnings).toEqual([]);
   });
@@ -89,13 +82,8 @@ async function running(broker: EmbeddedBroker, name?: string) {
   return { orders, events: worker.events, count: worker.events.length };
 }
 
-test.each([
-  ["0.15", undefined],
-  ["0.15", "worker-1"],
-  ["0.23", undefined],
-  ["0.23", "worker-1"],
-] as const)("does not disrupt a running consumer on Danube %s (consumer name: %s)", async (generation, name) => {
-  const broker = await start({ generation });
+test.each([undefined, "worker-1"])("does not disrupt a running consumer (consumer name: %s)", async (name) => {
+  const broker = await start();
   const { orders, events, count } = await running(broker, name);
   const { danube, warnings } = client(broker);
   const producer = await danube.createProducer({ topic, subscriptions: [{ name: "billing", type: "exclusive" }] });
@@ -108,46 +96,12 @@ test.each([
 describe("an existing topic with one of two subscriptions missing", () => {
   const subscriptions = [{ name: "billing", type: "exclusive" }, { name: "mail" }] as const;
 
-  test("creates the missing subscription on Danube 0.23", async () => {
-    const broker = await start({ generation: "0.23" });
+  test("creates the missing subscription", async () => {
+    const broker = await start();
     const { events, count } = await running(broker);
     const { danube, warnings } = client(broker);
     await danube.createProducer({ topic, subscriptions });
     expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing", "mail"]);
-    expect([warnings(), events.slice(count)]).toEqual([[], []]);
-  });
-
-  test.each(["0.15", "0.23"] as const)(
-    "creates it on Danube %s even if permission to query subscriptions is denied",
-    async (generation) => {
-      const broker = await start({ generation });
-      const { events, count } = await running(broker);
-      const heal = broker.fault({
-        rpc: "ExplainConsumerStall",
-        times: 4,
-        code: 7,
-        message: "no binding grants ManageTopic",
-      });
-      const { danube, warnings } = client(broker);
-      await danube.createProducer({ topic, subscriptions });
-      heal();
-      expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing", "mail"]);
-      expect([warnings(), events.slice(count)]).toEqual([[], []]);
-    },
-  );
-
-  test("creates the missing subscription through the admin client", async () => {
-    const broker = await start();
-    const { events, count } = await running(broker);
-    const admin = createAdmin(broker);
-    await admin.subscriptions.setFailurePolicy(topic, "mail", { ackTimeoutMs: 60_000 });
-    expect(await Promise.all(["billing", "mail"].map((name) => admin.subscriptions.exists(topic, name)))).toEqual([
-      true,
-      false,
-    ]);
-    const { danube, warnings } = client(broker);
-    await danube.createProducer({ topic, subscriptions, admin });
-    expect(await admin.subscriptions.exists(topic, "mail")).toBe(true);
     expect([warnings(), events.slice(count)]).toEqual([[], []]);
   });
 });
@@ -179,9 +133,9 @@ test("creates subscriptions when the broker responds slowly", async () => {
 test.each([
   [5, `topic ${topic} does not exist`],
   [14, `topic ${topic} is not served by this broker any more, look it up again`],
-])("creates the topic if the permission check gets status %i, as from Danube 0.23", async (code, message) => {
+])("creates the topic if the permission check gets status %i", async (code, message) => {
   const broker = await start();
-  broker.fault({ rpc: "Nack", code, message, times: 1_000 });
+  broker.fault({ rpc: "Nack", code, message, times: 1 });
   await client(broker).danube.createProducer({ topic, subscriptions: [{ name: "billing" }], createTimeoutMs: 10_000 });
   expect(broker.topics()).toHaveLength(1);
 });
@@ -218,23 +172,6 @@ test.each([1, 3])(
   },
 );
 
-test("supports only exclusive subscriptions before Danube 0.10", async () => {
-  const broker = await start({ generation: "0.7" });
-  const { danube } = client(broker);
-  const shared = danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
-  await expect(shared).rejects.toMatchObject({ code: "UNSUPPORTED", message: expect.stringContaining("exclusive") });
-  expect(broker.topics()).toEqual([]);
-  const subscriptions = [{ name: "billing", type: "exclusive" }] as const;
-  const { read, warnings } = await publishAndRead(broker, { subscriptions }, ["billing"]);
-  expect([read, warnings]).toEqual([[texts], []]);
-});
-
-test("rejects the subscriptions option with UNSUPPORTED before Danube 0.5", async () => {
-  const { danube } = client(await start({ generation: "0.4" }));
-  const created = danube.createProducer({ topic, subscriptions: [{ name: "billing", type: "exclusive" }] });
-  await expect(created).rejects.toMatchObject({ code: "UNSUPPORTED" });
-});
-
 test("rejects subscriptions on a non-reliable topic with DISPATCH_MISMATCH", async () => {
   const broker = await start();
   await broker.createTopic(topic, { dispatch: "non-reliable" });
@@ -261,6 +198,7 @@ test.each([
   [{ subscriptions: "billing" }, /an array/],
   [{ subscriptions: [{ name: "" }] }, /subscriptions\[0\]\.name/],
   [{ subscriptions: [{ name: "a" }, { name: "b", type: "sharde" }] }, /subscriptions\[1\]\.type/],
+  [{ subscriptions: [{ name: "a", from: new Date() }] }, /subscriptions\[0\]\.from.*"beginning"/],
   [{ subscriptions: [{ name: "a", keys: [] }] }, /unknown property "keys" in "subscriptions\[0\]"/],
   [{ subscriptions: [{ name: "a" }, { name: "a", type: "exclusive" }] }, /duplicate name "a"/],
   [{ subscriptions: [{ name: "a" }], dispatch: "non-reliable" }, /reliable/],
@@ -336,7 +274,7 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
       },
     ],
     [
-      "another client has subscribed (Danube 0.17 or later)",
+      "another client has subscribed",
       async (broker) => {
         const { danube, warnings } = client(broker);
         const { send } = await danube.createProducer({ topic, dispatch });
@@ -346,7 +284,7 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
       },
     ],
   ])("does not warn if %s", async (_, prepare) => {
-    const { warnings } = await prepare(await start({ generation: "0.23" }));
+    const { warnings } = await prepare(await start());
     // Allow time for the broker to list the subscriptions.
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(warnings()).toEqual([]);
@@ -354,23 +292,20 @@ describe("SUBSCRIPTION_MISSING warning for a new reliable topic without subscrip
 });
 
 test.each<Partial<ConnectOptions>>([{ transport: "node" }, { interceptors: [(next) => next] }])(
-  "makes admin calls through a Connect transport with the options %o",
+  "creates a subscription through a Connect transport with the options %o",
   async (options) => {
-    const broker = await start({ generation: "0.23" });
+    const broker = await start();
     await broker.createTopic(topic);
     await client(broker, options).danube.createProducer({ topic, subscriptions: [{ name: "billing" }] });
     expect(await createAdmin(broker).subscriptions.list(topic)).toEqual(["billing"]);
   },
 );
 
-test.each(["0.17", "0.23"] as const)(
-  "creates a missing subscription on Danube %s even if its failure policy exists",
-  async (generation) => {
-    const { danube, broker, admin } = await createFixture({ generation });
-    await broker.createTopic(topic);
-    await broker.publish(topic, "earlier");
-    await admin.subscriptions.setFailurePolicy(topic, "billing", {});
-    await (await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] })).send("order");
-    expect(await nextTexts(await danube.subscribe({ topic, subscription: "billing" }), 1)).toEqual(["order"]);
-  },
-);
+test("creates a missing subscription even if its failure policy exists", async () => {
+  const { danube, broker, admin } = await createFixture();
+  await broker.createTopic(topic);
+  await broker.publish(topic, "earlier");
+  await admin.subscriptions.setFailurePolicy(topic, "billing", {});
+  await (await danube.createProducer({ topic, subscriptions: [{ name: "billing" }] })).send("order");
+  expect(await nextTexts(await danube.subscribe({ topic, subscription: "billing" }), 1)).toEqual(["order"]);
+});

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import type { Cluster } from "../../../src/cluster/cluster.ts";
-import { watchUnsubscribedTopics } from "../../../src/consumer/provisioning/unsubscribed-topics.ts";
+import { watchUnsubscribedTopics } from "../../../src/provisioning/unsubscribed-topics.ts";
 
 test("tracks at most 1,000 topics that have no subscription", async () => {
   const warn = vi.fn();
