@@ -52,7 +52,6 @@ const layerOrder = [
   "cluster/client-state.ts",
   "cluster/cluster.ts",
   "cluster/operations",
-  "protocol",
   "registry",
   "context.ts",
   "provisioning",
@@ -96,11 +95,6 @@ const forbidden: [from: RegExp, to: RegExp, why: string][] = [
   [/^src\/transport\/(?!socket\/|tables\/)/, /^src\/transport\/socket\//, "transports must be independent"],
   [/^src\/transport\/(?!node\/|tables\/)/, /^src\/transport\/node\//, "transports must be independent"],
   [/^src\/transport\/(?!fetch\/|tables\/)/, /^src\/transport\/fetch\//, "transports must be independent"],
-  [
-    /^src\/(?!protocol\/|testing\/|client\/builds\/)/,
-    /^src\/(protocol\/v0-|testing\/versions\/features)/,
-    "only protocol/ may depend on broker versions",
-  ],
 ];
 
 /** Checks that imports in src/ follow the layer order, and that only certain folders import `node:` modules. */

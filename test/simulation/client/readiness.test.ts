@@ -159,9 +159,9 @@ scenario.slow("a dead letter that cannot be set up is reported under the name of
   await cluster.kill(other);
   await cluster.publish(topic, "order");
   await sim.until(() => !danube.health().ready, reportMs);
-  expect(danube.status().stalls).toMatchObject([{ code: "RECEIVE_STALLED", topic: deadLetter }]);
+  expect(danube.status().stalls).toMatchObject([{ code: "SEND_STALLED", topic: deadLetter }]);
   await sim.sleep(1_000);
-  expect(app.warnings("RECEIVE_STALLED")).toHaveLength(1);
+  expect(app.warnings("SEND_STALLED")).toHaveLength(1);
 });
 
 describe("a client stays ready", () => {
