@@ -12,6 +12,7 @@ import { createCredentials, toTokenProvider } from "../cluster/auth/credentials.
 import { isTokenFailure } from "../cluster/auth/token-failure.ts";
 import { createBrokerClient } from "../cluster/connections/broker-client.ts";
 import { directTarget } from "../cluster/connections/connection-pool.ts";
+import { upgradeAdvice } from "../cluster/connections/old-brokers.ts";
 import { createAddressResolver } from "../cluster/routing/address-resolver.ts";
 import { closedError, DanubeError } from "../errors.ts";
 import { createEventLog } from "../events.ts";
@@ -185,7 +186,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
 }
 
 function noAdminApiError(url: string, { cause }: DanubeError): DanubeError {
-  const message = `${url} does not serve the admin API; set "url" to a broker of Danube 0.23 rather than a proxy`;
+  const message = `${url} does not serve the admin API; if it is a proxy, set "url" to a broker; otherwise, ${upgradeAdvice}`;
   return withDetails(new DanubeError("UNSUPPORTED", message, { cause }), { options: ["url"] });
 }
 

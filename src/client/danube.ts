@@ -87,9 +87,8 @@ export interface Danube {
   createRequester<T = unknown, R = Uint8Array>(options: RequesterOptions<T, R>): Promise<Requester<T, R>>;
   /**
    * Cancels a task. For the next hour, brokers skip the task's messages in the given reliable topics. If a handler is
-   * already processing one of these messages, the handler's `signal` normally aborts within seconds. The client emits
-   * the `CANCEL_UNCONFIRMED` warning if the abort may be delayed. This client's pending requests of the task reject
-   * with `CANCELED`.
+   * already processing one of these messages, the handler's `signal` normally aborts within seconds. This client's
+   * pending requests of the task reject with `CANCELED`.
    *
    * Rejects with `TOPIC_NOT_FOUND` if a topic does not exist.
    *

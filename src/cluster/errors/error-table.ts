@@ -22,9 +22,6 @@ import {
 } from "../../wire/code.ts";
 import { isTokenFailure } from "../auth/token-failure.ts";
 
-/** Matches the refusal of a reliable producer on a non-reliable topic. */
-export const dispatchMismatchPattern: RegExp = /requested reliable dispatch, but/i;
-
 /** Matches the error messages that a broker's Protobuf decoder returns for a malformed request. */
 const decodeErrorPattern = /failed to decode|invalid wire type|buffer underflow|invalid tag|invalid varint/i;
 
@@ -141,7 +138,7 @@ const brokerRules: readonly ErrorRule[] = [
   { calls: createCalls, status: AlreadyExists, text: /cannot create/i, code: "TOPIC_CONFLICT", hint: layoutHint },
   // Another client created the topic concurrently.
   { calls: createCalls, status: AlreadyExists, code: "UNAVAILABLE", action: "locate" },
-  { calls: createCalls, status: FailedPrecondition, text: dispatchMismatchPattern, code: "DISPATCH_MISMATCH" },
+  { calls: createCalls, status: FailedPrecondition, text: /requested reliable dispatch, but/i, code: "DISPATCH_MISMATCH" },
   // A producer limit is reported as RESOURCE_EXHAUSTED, or as PERMISSION_DENIED if the broker detects it late.
   { calls: createCalls, text: /producer limit/i, code: "PRODUCER_LIMIT" },
   { calls: createCalls, status: PermissionDenied, text: /exclusive/i, code: "EXCLUSIVE_PRODUCER" },

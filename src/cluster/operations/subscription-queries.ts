@@ -8,7 +8,7 @@ import { checkLoaded } from "./log-queries.ts";
 import { fetchStoredRange, type StoredRange } from "./stored-log.ts";
 import { hasConsumers, toDiagnosis } from "./topic-admin.ts";
 
-/** Statuses that mean the broker does not implement a query, or the client lacks the ManageTopic permission. */
+/** Statuses that mean a proxy does not route a query, or the client lacks the ManageTopic permission. */
 const unsupportedStatuses: readonly (number | undefined)[] = [
   Code.Unimplemented,
   Code.PermissionDenied,
@@ -16,9 +16,9 @@ const unsupportedStatuses: readonly (number | undefined)[] = [
 ];
 
 /**
- * Whether a consumer of the subscription has an open stream. Use this on Danube 0.17 or later, where HealthCheck
- * returns OK for every known consumer. `target` must be the topic's owner. Resolves with `undefined` if the broker does
- * not report connected consumers. Rejects with `CallFailure` if no broker responds.
+ * Whether a consumer of the subscription has an open stream. HealthCheck cannot tell, because it returns OK for every
+ * known consumer. `target` must be the topic's owner. Resolves with `undefined` if the broker does not report
+ * connected consumers. Rejects with `CallFailure` if no broker responds.
  */
 export async function hasConnectedConsumer(
   brokers: BrokerClient,
@@ -60,8 +60,8 @@ export async function fetchPosition(
 }
 
 /**
- * Lists the subscriptions of a topic or partition. `target` can be any broker that runs Danube 0.17 or later. Resolves
- * with `undefined` if the broker does not report subscriptions. Rejects with `CallFailure` if no broker responds.
+ * Lists the subscriptions of a topic or partition. `target` can be any broker. Resolves with `undefined` if the broker
+ * does not report subscriptions. Rejects with `CallFailure` if no broker responds.
  */
 export async function fetchSubscriptions(
   brokers: BrokerClient,

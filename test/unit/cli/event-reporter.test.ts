@@ -45,9 +45,9 @@ test("does not report brief outages or broker error responses", () => {
 
 test("replaces option names with CLI flags in warnings", () => {
   const message = 'list all brokers in "brokers"';
-  expect(
-    linesFor(withDetails({ type: "warning", code: "AMBIGUOUS_OWNER", message }, { options: ["brokers"] })),
-  ).toEqual(["list all brokers in --broker"]);
+  expect(linesFor(withDetails({ type: "warning", code: "BROKER_ADDRESS", message }, { options: ["brokers"] }))).toEqual(
+    ["list all brokers in --broker"],
+  );
 });
 
 test("reports dropped messages, except those that are left when the command ends", () => {
