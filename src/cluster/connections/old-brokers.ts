@@ -78,7 +78,7 @@ export function rejectingOldBrokers(brokers: BrokerClient, checked: CheckedBroke
   return {
     ...brokers,
     unary: (target, rpc, request, options) =>
-      checkedPaths.includes(rpc.path) && !isChecked(targetKey(target))
+      checkedPaths.includes(rpc.path) && !options.isOptional && !isChecked(targetKey(target))
         ? queryAndCheck(target, rpc, request, options)
         : brokers.unary(target, rpc, request, options),
   };

@@ -10,7 +10,8 @@ import { type BrokerProducer, isRegistered } from "../setup/registration.ts";
  */
 export function probeOwner(cluster: Cluster, producer: BrokerProducer, signal: AbortSignal, onKnown: () => void): void {
   let isKnown = false;
-  isRegistered(cluster, producer, signal).then(
+  // An optional query comes without the check of the broker's release, which would outlast it on the connection.
+  isRegistered(cluster, producer, signal, true).then(
     (result) => (isKnown = result),
     () => {},
   );

@@ -6,7 +6,7 @@ import { DanubeError } from "../../errors.ts";
  */
 export type AcquireAccess = (topic: string, access: Access) => () => void;
 
-/** Enforces exclusive access within one client, because Danube 0.15.1 and earlier do not enforce it. */
+/** Enforces exclusive access within one client, because brokers do not enforce it. */
 export function createAccessControl(): AcquireAccess {
   const producers = new Map<string, { access: Access; count: number }>();
   return (topic, access) => {

@@ -35,7 +35,6 @@ interface CreatedProducer {
   readonly producerId: bigint;
   /** The topic's dispatch mode, which may differ from the requested mode. */
   readonly dispatch: Dispatch;
-  readonly codec: Codec;
   /** The schema ID and version to attach to messages, or `undefined` if they carry none. */
   readonly schemaTag: SchemaTag | undefined;
 }
@@ -100,7 +99,7 @@ export function createProducerCall(
     // now, so that request cannot create it.
     const isReliable =
       dispatch === "non-reliable" && !isDispatchKnown && (await request("reliable").catch(ignoreDispatchMismatch));
-    return { producerId, dispatch: isReliable ? "reliable" : dispatch, codec: schema, schemaTag: schema.schemaTag };
+    return { producerId, dispatch: isReliable ? "reliable" : dispatch, schemaTag: schema.schemaTag };
   }
 
   return async (target, settings, limits) => {
