@@ -49,7 +49,7 @@ export async function runDrill(
       const batch = Array.from({ length: customers }, nextOrder);
       posted.push(...batch);
       await Promise.all(batch.map(pipeline.post));
-      // Brokers lose messages if a consumer lags by more than 256, and may hold the last ones until the next publish.
+      // Concurrent sends stall a consumer that lags by more than the broker's cache.
       for (const limit = now() + 30_000; posted.filter((order) => !isDone(order)).length > customers; await sleep(20)) {
         if (now() > limit) {
           throw new Error(`the pipeline stalled during warm-up: ${pipeline.reasons().join("; ")}`);

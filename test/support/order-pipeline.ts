@@ -29,7 +29,7 @@ export interface OrderPipeline {
 export interface PipelineOptions {
   /** Suffix that makes the topic names unique. */
   name: string;
-  /** Creates the clients of one service. Without `admin`, its subscriptions are not repaired. */
+  /** Creates the clients of one service. */
   connect(service: string, onEvent: (event: DanubeEvent) => void): { danube: Danube; admin: Admin | undefined };
 }
 

@@ -22,7 +22,7 @@ function setUp(triggers: BugTrigger[] = []) {
 }
 
 test("reports a stalled subscription even while a known broker bug is active", async () => {
-  const { bugs, ledger } = setUp([{ bug: "stopped-broker-skips-messages", topic, at: Date.now() }]);
+  const { bugs, ledger } = setUp([{ bug: "killed-broker-loses-log", topic, at: Date.now() }]);
   const accepted = Array.from({ length: 1_000 }, (_, i) => ({ text: String(i), topic, sentAt: 0, at: Date.now() }));
   const oracle = acceptedBy({ topics: [topic], accepted: () => accepted, nudge() {} }, ledger, bugs);
   expect(await oracle.settled(300, () => false)).toEqual([expect.stringContaining("did not resume")]);
@@ -30,7 +30,7 @@ test("reports a stalled subscription even while a known broker bug is active", a
 
 test("attributes message loss to a known broker bug only within the bug's topic and time window", () => {
   const at = Date.now();
-  const { bugs, ledger } = setUp([{ bug: "resumed-subscription-stops", topic, at }]);
+  const { bugs, ledger } = setUp([{ bug: "a subscription that loads late after a move skips messages", topic, at }]);
   bugs.resumed();
   const { excused, violations } = ledger.reportFor([
     { text: "before", topic, sentAt: 0, at: at - 11_000 },
@@ -38,14 +38,16 @@ test("attributes message loss to a known broker bug only within the bug's topic 
     { text: "elsewhere", topic: "/default/other", sentAt: 0, at },
     { text: "after", topic, sentAt: 0, at: at + 60_000 },
   ]);
-  expect(excused).toEqual({ "resumed-subscription-stops": 1 });
+  expect(excused).toEqual({ "a subscription that loads late after a move skips messages": 1 });
   expect(violations.map((text) => text.split(" ")[0])).toEqual(["#before", "#elsewhere", "#after"]);
 });
 
 test("reports out-of-order messages only while no known broker bug is active", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const { bugs, ledger, handle } = setUp([{ bug: "resumed-subscription-stops", topic, at: Date.now() }]);
+  const { bugs, ledger, handle } = setUp([
+    { bug: "a subscription that loads late after a move skips messages", topic, at: Date.now() },
+  ]);
   [2, 1].forEach(handle);
   bugs.resumed();
   vi.advanceTimersByTime(1);

@@ -94,12 +94,12 @@ scenario("waits for the dead-letter topic to be created if autoCreateTopics is d
 
 scenario("retains a failing message while the dead-letter topic cannot be created", async (sim) => {
   const { cluster, consumer } = await start(sim, "event_stream");
-  // Brokers mistake this topic for a partition of the dead-letter topic.
-  await cluster.createTopic(`${letters}-old`);
+  // A partitioned topic has taken the name.
+  await cluster.createTopic(letters, { partitions: 1 });
   await nackRepeatedly(cluster, consumer, 4);
   await expect(cluster.acknowledged(topic, "s", 5_000)).rejects.toMatchObject({ code: "TIMEOUT" });
   const admin = sim.spawn().connectAdmin();
-  await admin.topics.delete(`${letters}-old`);
+  await admin.topics.delete(letters);
   await cluster.acknowledged(topic, "s", 60_000);
   expect(cluster.messages(letters)).toMatchObject([{ text: "poison" }]);
 });

@@ -25,5 +25,5 @@ scenario("an order pipeline with admin recovers from a broker crash and a broker
   });
   expect(result, log.join("\n")).toEqual({ passed: 2, findings: [] });
   // Verify that the failures stranded subscriptions.
-  expect(cluster.losses).toContainEqual(expect.objectContaining({ stalledBy: "cursor-is-stored-late" }));
+  expect(cluster.losses).toContainEqual(expect.objectContaining({ cause: "cursor-is-stored-late" }));
 });

@@ -53,7 +53,7 @@ export async function applyEvent(stage: Stage, services: readonly Service[], eve
     case "pause-process":
       return stage.pause(pick([...stage.actors], event.process), forMs);
     case "hang-link":
- return endAfterDelay(pick([...stage.actors], event.process).application.link.hang());
+      return endAfterDelay(pick([...stage.actors], event.process).application.link.hang());
     case "reset-link": {
       const { link } = pick([...stage.actors], event.process).application;
       return repeat(event.times, repeatAfterMs.reset, () => link.reset());
@@ -87,11 +87,7 @@ async function grow(stage: Stage): Promise<void> {
   await publisher.publishAll();
 }
 
-export async function move(
-  { cluster, scenario, unreachable }: Stage,
-  partition: string,
-  drainMs = 20,
-): Promise<void> {
+export async function move({ cluster, scenario, unreachable }: Stage, partition: string, drainMs = 20): Promise<void> {
   const owner = cluster.topics().find((state) => state.topic === partition)?.owner ?? 0;
   const next = (owner + 1) % scenario.cluster.brokers;
   // An administrator moves topics only in a healthy cluster.

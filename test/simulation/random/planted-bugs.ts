@@ -28,18 +28,6 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     original: 'resend === "never" && (mayBeAccepted || entry.outcome === "unknown")',
     replacement: 'resend === "never" && mayBeAccepted',
   },
-  "draining-producer-registers-again": {
-    file: "producer/setup/registration.ts",
-    original: "isDraining(cause) ? producer : undefined",
-    replacement: "undefined",
-  },
-  "setup-trusts-the-cached-owner": {
-    file: "producer/setup/initialize.ts",
-    original: "cluster.ownership.markStale(topic);",
-    replacement: "",
-    needs: ({ topic, publishers }) =>
-      topic.startsBesideSimilarNames === true && publishers[0]?.lifetime === "per-message",
-  },
   "expiring-message-aborts-the-recovery": {
     file: "producer/pipeline/partition-sender.ts",
     original: "recovery.start();",
@@ -71,20 +59,14 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     replacement: "false",
   },
   "last-partition-lacks-subscriptions": {
-    file: "consumer/provisioning/subscription-setup.ts",
-    original: "{ ...consumer, partitions }",
-    replacement: "{ ...consumer, partitions: partitions.slice(0, Math.max(1, partitions.length - 1)) }",
+    file: "provisioning/ensure-subscriptions.ts",
+    original: "names.map(ensureAll)",
+    replacement: "names.slice(0, Math.max(1, names.length - 1)).map(ensureAll)",
   },
   "owner-is-never-forgotten": {
     file: "cluster/errors/recovery.ts",
     original: "invalidateRoute?.(error);",
     replacement: "",
-  },
-  "owner-is-guessed-during-an-outage": {
-    file: "cluster/routing/redirects.ts",
-    original: "if (!isAssigned) {",
-    replacement: "if (false) {",
-    needs: ({ topic, events }) => topic.hasSimilarNames === true && events.some(({ kind }) => kind === "kill-broker"),
   },
   "retries-end-after-five": {
     file: "cluster/errors/recovery.ts",
@@ -100,10 +82,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     file: "consumer/partition/leases.ts",
     original: "stream.due = unacked.filter((delivery) => currentTime >= leaseOf(delivery).extendAt).values();",
     replacement: "",
-    needs: ({ cluster, topic, services }) =>
-      cluster.generation !== "0.15" &&
-      topic.dispatch === "reliable" &&
-      services.some(({ slowJobs, slowJobMs }) => slowJobs > 0 && slowJobMs > 30_000),
+    needs: ({ topic, services }) =>
+      topic.dispatch === "reliable" && services.some(({ slowJobs, slowJobMs }) => slowJobs > 0 && slowJobMs > 30_000),
   },
   "aborted-job-is-acknowledged": {
     file: "consumer/dispatch/run.ts",
@@ -114,13 +94,6 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     file: "consumer/dispatch/dispatcher.ts",
     original: 'if (outcome === "settled") {',
     replacement: "if (outcome) {",
-  },
-  "moved-stream-is-kept": {
-    file: "consumer/partition/session.ts",
-    original: 'activeStream.end({ kind: "moved", mayBeProbe: !this.options.isNameUnique });',
-    replacement: "",
-    needs: ({ cluster, services, events }) =>
-      cluster.brokers > 1 && services.length > 0 && events.some(({ kind }) => kind === "move"),
   },
   "every-fifth-message-is-discarded": {
     file: "consumer/deduplication/duplicate-filter.ts",
@@ -141,16 +114,6 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     file: "consumer/open-subscription.ts",
     original: "await this.#waitForHandlers(timeoutMs);",
     replacement: "await waitFor(new Promise(() => {}), this.options.deadLetter ? 300_000 : 0);",
-  },
-  "created-subscription-is-reported-as-missing": {
-    file: "consumer/provisioning/subscription-setup.ts",
-    original: "await create(spec, missing)",
-    replacement: "warnOfMissing(cluster, topic, spec); await create(spec, missing)",
-  },
-  "key-shared-consumer-does-not-drain": {
-    file: "consumer/open-subscription.ts",
-    original: "if (!isKeyShared) {",
-    replacement: "if (true) {",
   },
 };
 

@@ -185,9 +185,7 @@ class ScriptProcess {
     }
     for (let attempt = 0; attempt < maxCreations; attempt++) {
       const { signal } = this.#controller;
-      const producer = await danube
-        .createProducer({ ...options, signal })
-        .catch(() => undefined);
+      const producer = await danube.createProducer({ ...options, signal }).catch(() => undefined);
       if (producer) {
         return producer;
       }

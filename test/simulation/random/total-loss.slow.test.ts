@@ -50,10 +50,7 @@ for (const bug of bugs) {
   });
 }
 
-function faultFree(
-  dispatch: TopicSpec["dispatch"],
-  type: ServiceSpec["type"],
-): Scenario {
+function faultFree(dispatch: TopicSpec["dispatch"], type: ServiceSpec["type"]): Scenario {
   return {
     seed: 1,
     cluster: { brokers: 1, bugs: false, tokenLifetimeS: null },

@@ -14,27 +14,12 @@ const backlogMs = 10_000;
 
 /** The periods in which broker bugs excuse a subscription's losses: from just before a trigger until it resumes. */
 export class BugWindows {
-  readonly #brokerTriggers: readonly BugTrigger[];
-  readonly #localTriggers: BugTrigger[] = [];
+  readonly #triggers: readonly BugTrigger[];
   readonly #resumedAt: number[] = [];
 
-  /** `brokerTriggers` is a live list that grows as faults are injected. */
-  constructor(brokerTriggers: readonly BugTrigger[]) {
-    this.#brokerTriggers = brokerTriggers;
-  }
-
-  /** Adds a trigger that concerns only this subscription. */
-  trigger(bug: BugTrigger["bug"], topic?: string): void {
-    this.#localTriggers.push({ bug, topic, at: Date.now() });
-  }
-
-  /** Records that a bug stalled the subscription on this topic, so that it had to be recreated. */
-  renewed(topic: string): void {
-    const triggers = [...this.#brokerTriggers, ...this.#localTriggers.filter((trigger) => trigger.topic === topic)];
-    const cause = triggers.findLast((trigger) => (trigger.topic ?? topic) === topic);
-    if (cause) {
-      this.#localTriggers.push({ bug: cause.bug, topic, at: Date.now() });
-    }
+  /** `triggers` is a live list that grows as faults are injected. */
+  constructor(triggers: readonly BugTrigger[]) {
+    this.#triggers = triggers;
   }
 
   /** Closes all open windows. */
@@ -44,7 +29,7 @@ export class BugWindows {
 
   /** Returns the bug whose window includes `time`. */
   bugAt(topic: string, time: number): BugTrigger["bug"] | undefined {
-    return [...this.#brokerTriggers, ...this.#localTriggers].find((trigger) => {
+    return this.#triggers.find((trigger) => {
       const end = this.#resumedAt.find((at) => at >= trigger.at) ?? Number.POSITIVE_INFINITY;
       return (trigger.topic ?? topic) === topic && time >= trigger.at - backlogMs && time <= end;
     })?.bug;

@@ -4,7 +4,7 @@
 //   --kill COMMAND     kills the broker whose index is $1
 //   --restart COMMAND  restarts the broker whose index is $1
 //   --without-admin    subscribes without `admin`; the pipeline must recover, or health() must report why not
-//   --log              prints warnings and repairs
+//   --log              prints warnings
 import { execFile } from "node:child_process";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -42,7 +42,7 @@ const pipeline = await startPipeline({
       brokers: urls,
       onEvent(event) {
         onEvent(event);
-        if (values.log && (event.type === "warning" || event.type === "subscription-repaired")) {
+        if (values.log && event.type === "warning") {
           log(`${service}: ${JSON.stringify(event)}`);
         }
       },

@@ -83,12 +83,9 @@ const commonFaults: readonly FaultGenerator[] = [
       },
     };
   }),
-  ({ fixture, topics, free, random }) => {
+  ({ fixture, topics, random }) => {
     const topic = random.pick(topics);
-    const brokers = fixture.unloadsAlone ? [...fixture.relays.keys()] : [];
-    return free.length < brokers.length
-      ? undefined
-      : { name: `unload ${topic}`, brokers, run: () => fixture.unload(topic) };
+    return { name: `unload ${topic}`, brokers: [], run: () => fixture.unload(topic) };
   },
 ];
 

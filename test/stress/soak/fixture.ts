@@ -1,4 +1,3 @@
-import type { DanubeError, SubscribeOptions } from "@danube-messaging/client";
 import { type BrokerOptions, type EmbeddedBroker, startBroker } from "@danube-messaging/client/testing";
 import { type Relay, startRelay } from "../../support/relay.ts";
 import type { BugTrigger } from "./bug-windows.ts";
@@ -22,18 +21,10 @@ export interface Fixture {
   resume?(i: number): void;
   /** Moves a reliable topic or partition to another broker. */
   unload(topic: string): Promise<void>;
-  /** Whether a move must not overlap other faults, because the topic could be left without an owner. */
-  readonly unloadsAlone?: boolean;
-  /** Maximum consumer lag, in messages, before the broker loses messages. Default: unlimited. */
+  /** Maximum consumer lag, in messages, that the publishers allow. Default: unlimited. */
   readonly maxAhead?: number | undefined;
-  /** Whether the broker may hold the last messages until the next publish. */
-  readonly stalls?: boolean | undefined;
-  /** Whether the error shows that a known broker bug caused the failure. */
-  isBrokerBug?(error: DanubeError): boolean;
   /** The actions so far that trigger a known bug. Omitted for brokers without bugs. */
   readonly triggers?: readonly BugTrigger[];
-  /** Subscribe options that enable repairs, for brokers that break subscriptions. */
-  readonly repair?: Pick<SubscribeOptions, "admin" | "sharedStorage"> | undefined;
   /** The embedded broker, for RPC fault injection. Omitted for real brokers. */
   readonly embedded?: EmbeddedBroker | undefined;
   /** Starts receiving messages from these topics, which must exist. */

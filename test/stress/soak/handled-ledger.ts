@@ -17,11 +17,8 @@ export interface Consumer {
   readonly name: string;
   /** When close() was called. */
   closedAt?: number;
-  isKeyShared?: boolean;
   /** Whether it subscribed while its predecessor was still open. */
   isTakeover?: boolean;
-  /** Whether close() was given enough time to acknowledge handled messages. */
-  isClosedCleanly?: boolean;
 }
 
 /** A message in a broker's log. */
@@ -202,11 +199,10 @@ export class HandledLedger {
 
   /**
    * Compares the handled messages with the log. `faultFreeFrom` holds the first offset of the fault-free phase, in which
-   * each message must be handled once. The exception is a closing consumer's last message on each partition.
+   * each message must be handled once.
    */
   report(log: ReadonlyMap<string, readonly string[]>, faultFreeFrom: ReadonlyMap<string, number>): HandlingReport {
     const violations = [...this.#violations];
-    const remaining = new Set<string>();
     let accepted = 0;
     let copies = 0;
     let repeats = 0;
@@ -245,21 +241,10 @@ export class HandledLedger {
             violations.push(`${nameOf(message)} was handled again: ${historyOf(message)}`);
           }
         }
-        if (offset < (faultFreeFrom.get(topic) ?? Number.POSITIVE_INFINITY)) {
-          continue;
-        }
-        for (const { consumer, endedAt = 0 } of handlings.slice(0, -1)) {
-          if (consumer.isKeyShared && endedAt >= (consumer.closedAt ?? Number.POSITIVE_INFINITY)) {
-            // Acknowledged after its stream ended, when the next consumer may already have received it.
-            continue;
-          }
-          const last = `${consumer.name} ${topic}`;
-          if (!consumer.isClosedCleanly || remaining.has(last)) {
-            violations.push(
-              `${nameOf(message)} was unexpectedly handled ${handlings.length} times: ${historyOf(message)}`,
-            );
-          }
-          remaining.add(last);
+        if (offset >= (faultFreeFrom.get(topic) ?? Number.POSITIVE_INFINITY) && handlings.length > 1) {
+          violations.push(
+            `${nameOf(message)} was unexpectedly handled ${handlings.length} times: ${historyOf(message)}`,
+          );
         }
       }
     }

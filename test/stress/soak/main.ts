@@ -9,22 +9,19 @@
 //   --seed N           seed of the first round, incremented per round (default: random); a failed round prints its seed
 //   --transport NAME   socket, node or fetch (default: the client's default); fetch requires embedded brokers
 //   --tls              connect to the embedded brokers over TLS (not with fetch)
-//   --generation V     Danube version that the embedded brokers emulate (default: 0.23)
 //   --log              print the log of every round, not only of failed ones
 //
 // By default, runs against three embedded brokers in this process. On real brokers, loss or reordering is excused only
 // inside the window of a known bug (bug-windows.ts). To run against a real cluster on this machine:
 //
 //   DANUBE_TEST_URL=http://127.0.0.1:7761,…       all broker URLs
-//   DANUBE_TEST_ADMIN_URL=http://127.0.0.1:50051  admin API, used to unload topics and repair subscriptions; the
-//                                                 brokers must share their storage
+//   DANUBE_TEST_ADMIN_URL=http://127.0.0.1:7761   used to unload topics; the brokers must share their storage
 //   --pids N,N,N       broker process IDs, in the order of DANUBE_TEST_URL; each is occasionally suspended
 
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { connect, type DanubeEvent } from "@danube-messaging/client";
 import { sleep } from "../../../src/lib/timers.ts";
-import type { BrokerGeneration } from "../../../src/testing/versions/generations.ts";
 import { pem } from "../../support/pem.ts";
 import { seeded } from "../../support/random.ts";
 import { realBrokers } from "../../support/real-brokers.ts";
@@ -41,7 +38,6 @@ const { values } = parseArgs({
     seed: { type: "string", default: String(Math.floor(Math.random() * 1e9)) },
     transport: { type: "string" },
     pids: { type: "string" },
-    generation: { type: "string", default: "0.23" },
     tls: { type: "boolean", default: false },
     log: { type: "boolean", default: false },
   },
@@ -169,7 +165,6 @@ function createFixture(): Promise<Fixture> {
     return createRealFixture({ ...realBrokers, pids });
   }
   return createEmbeddedFixture({
-    generation: values.generation as BrokerGeneration,
     web: values.transport === "fetch",
     ...(values.tls && { tls: { cert: pem("server.pem"), key: pem("server.key") } }),
   });

@@ -84,7 +84,7 @@ export async function startPublisher(
       setTimeout(() => aborting.abort(), random.below(30));
     }
     sending.catch((error: DanubeError) => {
-      if (!config.mayFail(error) && !fixture.isBrokerBug?.(error)) {
+      if (!config.mayFail(error)) {
         violations.push(`a send failed: ${error.code}, ${error.outcome}: ${error.message}`);
       }
     });
@@ -133,14 +133,8 @@ export async function startPublisher(
       const received = () => watcher?.received() ?? [];
       const buildReport = () => ledger.report(received());
       // Acknowledged messages may still be in flight to the consumer.
-      for (let waits = 1; buildReport().lost.length > 0 && Date.now() < limit; waits++) {
+      while (buildReport().lost.length > 0 && Date.now() < limit) {
         await sleep(100);
-        if (fixture.stalls && waits % 20 === 0) {
-          void send();
-        }
-      }
-      if (fixture.stalls) {
-        await producer.flush();
       }
       // Take the snapshot first, because counting the log publishes more messages.
       const [result, receivedCount] = [buildReport(), received().length];

@@ -1,7 +1,6 @@
 import process from "node:process";
-import type { DanubeError } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
-import { openReader, type Reader } from "@danube-messaging/client/testing";
+import { openReader } from "@danube-messaging/client/testing";
 import { sleep } from "../../../src/lib/timers.ts";
 import type { BugTrigger } from "./bug-windows.ts";
 import { type Fixture, relaysTo, type TopicWatcher } from "./fixture.ts";
@@ -10,39 +9,27 @@ import type { ReceivedMessage } from "./ledger.ts";
 export interface RealOptions {
   /** Every broker of the cluster, at the address that it advertises. */
   urls: readonly string[];
-  /** Required to unload topics and repair subscriptions. */
+  /** Required to unload topics. */
   adminUrl: string | undefined;
   /** Broker process IDs, in the order of `urls`. Each is occasionally suspended with SIGSTOP. */
   pids?: readonly number[] | undefined;
 }
-
-/** Matches the errors for a topic that is blocked, or that its broker never finishes unloading. */
-const blocked =
-  /no broker (currently )?serves|the call timed out on the broker|did not respond in time|no response from the broker|queued behind earlier messages|is draining or closed/;
-
-const isBlockedTopic = ({ code, message }: DanubeError) => code === "TIMEOUT" && blocked.test(message);
 
 /** A cluster of real brokers on this machine, behind relays. The verifying readers bypass the relays. */
 export async function createRealFixture({ urls, adminUrl, pids }: RealOptions): Promise<Fixture> {
   const relayed = await relaysTo(urls);
   const admin = adminUrl === undefined ? undefined : connectAdmin({ url: adminUrl });
   const triggers: BugTrigger[] = [];
-  const stopped = new Map<number, number>();
   const stopping = pids && {
     stop(i: number) {
-      stopped.set(i, Number.POSITIVE_INFINITY);
-      triggers.push({ bug: "stopped-broker-skips-messages", topic: undefined, at: Date.now() });
+      // A suspended leader can make any broker fail over.
+      triggers.push({ bug: "killed-broker-loses-log", topic: undefined, at: Date.now() });
       process.kill(pids[i] as number, "SIGSTOP");
     },
     resume(i: number) {
-      stopped.set(i, Date.now() + 3_000);
       process.kill(pids[i] as number, "SIGCONT");
     },
   };
-  // If a consumer reconnects while its broker is suspended, the broker skips the messages sent in the meantime.
-  const awake = () => [...stopped.values()].every((until) => until < Date.now());
-  // Topics that have moved, and whose consumers have received nothing since.
-  const movedAt = new Map<string, number>();
   // Never leave a broker suspended when this process exits.
   process.on("exit", () => {
     for (const i of pids?.keys() ?? []) {
@@ -53,37 +40,16 @@ export async function createRealFixture({ urls, adminUrl, pids }: RealOptions): 
     ...relayed,
     ...stopping,
     triggers,
-    // A new subscription reads from a 256-message buffer, and the broker drops the overflow. A resumed process
-    // accepts all pending attempts of a message in one burst.
-    maxAhead: 50,
-    repair: admin && { admin, sharedStorage: true },
-    // The broker's dispatcher sleeps until the next publish.
-    stalls: true,
-    unloadsAlone: true,
-    // Even without faults, a Subscribe can deadlock its topic, which then ignores Subscribe and SendMessage.
-    isBrokerBug: isBlockedTopic,
+    // Concurrent sends stall a reader that is beyond the broker's cache of 1,024 messages.
+    maxAhead: 500,
     async unload(topic) {
-      // A subscription loses its cursor if the topic moves while it has no consumer.
-      if (movedAt.has(topic)) {
-        throw new Error("the consumer has not reconnected since the last move");
-      }
-      movedAt.set(topic, Date.now());
       if (admin) {
-        triggers.push({ bug: "resumed-subscription-stops", topic, at: Date.now() });
+        triggers.push({ bug: "a subscription that loads late after a move skips messages", topic, at: Date.now() });
         await admin.topics.unload(topic);
       }
-      // Wait for the consumers to reconnect.
-      await sleep(2_000);
     },
     async watch(topics) {
-      const watchers = await Promise.all(
-        topics.map((topic) =>
-          watchTopic(urls, topic, {
-            awake,
-            onReconnect: (openedAt) => (movedAt.get(topic) ?? 0) < openedAt && movedAt.delete(topic),
-          }),
-        ),
-      );
+      const watchers = await Promise.all(topics.map((topic) => watchTopic(urls, topic)));
       return {
         received: () => watchers.flatMap((watcher) => watcher.received()),
         logged: (publish) => countLogged(urls, topics, publish),
@@ -97,53 +63,24 @@ export async function createRealFixture({ urls, adminUrl, pids }: RealOptions): 
   };
 }
 
-/** Resubscribe only after a long silence, because any Subscribe can deadlock the topic. */
-const silenceMs = 10_000;
-
-/** Reads a reliable topic across moves. The subscription resumes after its last acknowledged message. */
-async function watchTopic(
-  urls: readonly string[],
-  topic: string,
-  { awake, onReconnect }: { awake(): boolean; onReconnect(openedAt: number): void },
-): Promise<TopicWatcher> {
-  const received: ReceivedMessage[] = [];
-  // Skips redeliveries. A message that was published twice has two offsets, so it still counts twice.
-  const offsets = new Set<bigint>();
-  let closed = false;
-  const open = () =>
-    openReader({ brokers: urls, onEvent: () => {} }, topic, { subscription: "soak", consumer: "soak" });
-  let openedAt = Date.now();
-  let reader: Reader | undefined = await open();
-
+/** Reads a reliable topic across moves. */
+async function watchTopic(urls: readonly string[], topic: string): Promise<TopicWatcher> {
+  // By offset, to skip redeliveries. A message that was published twice has two offsets, so it still counts twice.
+  const received = new Map<bigint, ReceivedMessage>();
+  const reader = await openReader({ brokers: urls, onEvent: () => {} }, topic, { subscription: "soak" });
+  let isClosed = false;
   const readLoop = (async () => {
-    while (!closed) {
-      try {
-        if (!reader) {
-          openedAt = Date.now();
-          reader = await open();
-        }
-        // After a move, the old stream may stay open without delivering messages.
-        for (const { text, offset } of await reader.take(1, silenceMs)) {
-          onReconnect(openedAt);
-          if (!offsets.has(offset)) {
-            offsets.add(offset);
-            received.push({ topic, text });
-          }
-        }
-      } catch {
-        if (awake()) {
-          reader?.close();
-          reader = undefined;
-        }
-        await sleep(200);
+    while (!isClosed) {
+      for (const { text, offset } of await reader.take(1, 500).catch(() => [])) {
+        received.set(offset, { topic, text });
       }
     }
-    reader?.close();
+    reader.close();
   })();
   return {
-    received: () => received,
+    received: () => [...received.values()],
     async close() {
-      closed = true;
+      isClosed = true;
       await readLoop;
     },
   };

@@ -42,8 +42,6 @@ export type FaultInjector = (topics: readonly string[], logLine: (line: string) 
 
 /** Publishers pause while a subscription lags by more than this many messages. */
 const maxBehind = 300;
-/** Brokers with bugs lose messages beyond a lag of 256. Messages that are already lost do not count as lag. */
-const maxBehindWithBugs = 100;
 /** Duration of the fault-free publishing phase. */
 const quietPeriodMs = 1_500;
 
@@ -93,12 +91,12 @@ export async function runRound(options: RoundOptions, injectFaults: FaultInjecto
   const publish = (stopSignal: AbortSignal) =>
     all((publisher) => {
       const topicSubscribers = [...subscribers.values()].filter(({ topic }) => topic === publisher.topic);
-      const limit = options.fixture.triggers ? maxBehindWithBugs : maxBehind;
+      // Messages that a bug has lost do not count as lag.
       const before = topicSubscribers.map(({ handled }) =>
         options.fixture.triggers ? publisher.sent() - handled() : 0,
       );
       return publisher.run(stopSignal, (sent) =>
-        topicSubscribers.some(({ handled }, i) => sent - handled() - (before[i] ?? 0) > limit),
+        topicSubscribers.some(({ handled }, i) => sent - handled() - (before[i] ?? 0) > maxBehind),
       );
     });
 

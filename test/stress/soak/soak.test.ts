@@ -4,9 +4,9 @@ import { runOn } from "../../../scripts/runtimes.ts";
 // Covers what the simulation cannot: real sockets, TLS and the other transports. For a longer run on new seeds:
 // node test/stress/soak/main.ts --seconds 1800
 test.concurrent.each([
-  "--transport socket --tls --generation 0.15 --seed 100",
-  "--transport node --tls --generation 0.23 --seed 463609829",
-  "--transport fetch --generation 0.23 --seed 300",
+  "--transport socket --tls --seed 100",
+  "--transport node --tls --seed 463609829",
+  "--transport fetch --seed 300",
 ])("accounts for every message during random failures with %s", async (options) => {
   const args = ["test/stress/soak/main.ts", "--seconds", "20", ...options.split(" ")];
   const { code, output } = await runOn("node", args, { timeoutMs: 300_000 });

@@ -64,7 +64,6 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
           createTimeoutMs: 90_000,
           signal,
           ...readMode.options,
-          ...fixture.repair,
         });
       } catch (error) {
         if ((error as DanubeError).code !== "CANCELED" || !signal) {
@@ -77,8 +76,7 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
   /** Starts a consumer and returns a function that closes it. */
   async function consume(random: Random, isTakeover = false): Promise<() => Promise<void>> {
     const subscription = await subscribe(random);
-    const isKeyShared = readMode.options.type === "key-shared";
-    const consumer: Consumer = { name: `${readMode.name} ${++opened}`, isKeyShared, isTakeover };
+    const consumer: Consumer = { name: `${readMode.name} ${++opened}`, isTakeover };
     logLine(`${topic}: ${consumer.name} is open`);
     if (openCount++ === 0 && readMode.consumers > 1 && fixture.crashCount?.() !== crashCountAtClose) {
       ledger.recordUnseenRestart();
@@ -105,13 +103,9 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
     return async () => {
       // After the faults, use the default timeout so that handlers can finish.
       const timeoutMs = stage === "troubled" ? random.pick([0, 300, undefined]) : undefined;
-      consumer.isClosedCleanly = timeoutMs === undefined;
       consumer.closedAt = elapsed();
       openCount--;
       crashCountAtClose = fixture.crashCount?.();
-      if (isKeyShared) {
-        bugs?.trigger("key-shared-loses-messages");
-      }
       logLine(`${topic}: closing ${consumer.name} with timeoutMs ${timeoutMs ?? "unset"}`);
       await subscription.close({ timeoutMs });
       const ended = new AbortController();
@@ -160,15 +154,6 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
     recordEvent(event) {
       if (event.type === "warning" && event.code === "ADMIN_FAILED" && event.message.includes(topic)) {
         logLine(event.message);
-      }
-      if (event.type === "subscription-repaired" && event.subscription === readMode.name) {
-        logLine(`${event.topic}: ${readMode.name} was repaired (${event.how})`);
-        if (event.how === "renewed") {
-          bugs?.renewed(event.topic);
-        } else {
-          // The client's own move has the same risks as a move by an administrator.
-          bugs?.trigger("resumed-subscription-stops", event.topic);
-        }
       }
     },
     handled: () => ledger.count(),

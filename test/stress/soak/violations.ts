@@ -51,8 +51,8 @@ export function logOf(
 const nudgeMs = 250;
 
 /**
- * Compares with the sends that were acknowledged, for brokers with bugs. `nudge` publishes another message, without
- * which the last ones may not be delivered.
+ * Compares with the sends that were acknowledged, for brokers with bugs. `nudge` publishes another message, to
+ * show that delivery has resumed.
  */
 export function acceptedBy(
   { topics, accepted, nudge }: Pick<Publisher, "topics" | "accepted" | "nudge">,

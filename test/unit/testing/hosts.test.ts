@@ -41,7 +41,7 @@ test("defaults the connectUrl scheme to http, like real brokers", () => {
   expect(resolveBrokerOptions({}).connectUrl).toBeUndefined();
 });
 
-test("refuses two proxies", async () => {
+test("refuses two proxies", () => {
   const options = { proxy: true, connectUrl: "http://danube.example:6650" };
-  await expect(startBroker(options)).rejects.toThrow(/cannot be combined with "connectUrl"/);
+  expect(() => resolveBrokerOptions(options)).toThrow(/cannot be combined with "connectUrl"/);
 });

@@ -95,7 +95,7 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
         const message = `${first.process.name} started ${send.id} at ${seconds(first.startedAt)}, ahead of ${previous.id}`;
         const overtaken = sendsById.get(previous.id) as Send;
         let exception: ExceptionName | undefined;
-if (
+        if (
           takeoverTimes(service, stored.topic).some((at) => overtaken.startedAt <= at && at <= first.startedAt) ||
           startsReclaimedStream(analysis, service, first, previous)
         ) {

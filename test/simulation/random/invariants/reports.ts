@@ -66,7 +66,6 @@ export function* consumerStallsAreReported({ history }: Analysis): Iterable<Viol
   }
 }
 
-
 export function hasDetectableStall({ history, services }: Analysis): boolean {
   return (
     services.length > 0 &&
@@ -134,9 +133,7 @@ export function* lossesAreReported(analysis: Analysis): Iterable<Violation> {
 export function* lossesAreNotOverstated({ history, services, storedById }: Analysis): Iterable<Violation> {
   for (const { subscription, processes, attemptsById } of services) {
     const losses = history.losses.filter((loss) => loss.subscription === subscription);
-    const withheld = history.stored.filter(
-      ({ id }) => losses.some(({ ids }) => ids.has(id)),
-    );
+    const withheld = history.stored.filter(({ id }) => losses.some(({ ids }) => ids.has(id)));
     for (const process of processes) {
       // If a message was stored twice, a handler may have received one copy.
       const lost = withheld.filter(

@@ -29,11 +29,7 @@ export function* listedSubscriptionsReceiveMessages(analysis: Analysis): Iterabl
   }
 }
 
-function excuseLoss(
-  analysis: Analysis,
-  { id }: ScriptSend,
-  subscription: string,
-): ExceptionName | undefined {
+function excuseLoss(analysis: Analysis, { id }: ScriptSend, subscription: string): ExceptionName | undefined {
   const { history } = analysis;
   const [partition = scriptTopic] = history.scriptStored.filter((stored) => stored.id === id).map(({ topic }) => topic);
   const bug =
@@ -102,7 +98,9 @@ function hasReasonToFail({ scenario, hasFaults }: Analysis, run: ScriptRun, send
       const isTooShort = isStarting || timeoutMs < neededMs || pausedMs(process, startedAt, settledAt) > 0;
       // A lazy producer passes the timeout of its creation to the waiting sends, and starts again with the next send.
       const isCreating = isLazy && createTimeoutMs !== null && !hasPublished(run, settledAt);
-      const hasCreationTimedOut = error.message.includes(`createProducer for ${scriptTopic} timed out after ${createTimeoutMs} ms`);
+      const hasCreationTimedOut = error.message.includes(
+        `createProducer for ${scriptTopic} timed out after ${createTimeoutMs} ms`,
+      );
       const hasSendTimedOut = settledAt - startedAt >= timeoutMs - 1;
       const isNotCreated = hasCreationTimedOut || (hasSendTimedOut && error.message.includes("was not created yet"));
       return hasFaults || (isCreating && isNotCreated) || (hasSendTimedOut && isTooShort);

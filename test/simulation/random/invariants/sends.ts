@@ -43,9 +43,7 @@ export function* sendsSucceed(analysis: Analysis): Iterable<Violation> {
         kind: isHealthy ? "healthy send failed" : "sends did not resume",
         send,
         message: `${id} failed at ${seconds(settledAt)}: ${error.message}`,
-        exception: revealedDroppedConnection(send)
-          ? "an at-most-once send fails on a dropped connection"
-          : undefined,
+        exception: revealedDroppedConnection(send) ? "an at-most-once send fails on a dropped connection" : undefined,
       };
     }
   }

@@ -69,7 +69,7 @@ test.concurrent("stops delivering the messages of a canceled task to any subscri
   await fixture.broker.acknowledged(topic, "other");
   const missingTopic = { topicName: "/default/none", rootMsgId: "0" };
   expect(await failure(fixture.openConnection().consumers.cancelTaskTree(missingTopic))).toBe(
-    "Internal: Error cancelling task tree: Topic /default/none not found in registry",
+    "NotFound: topic /default/none does not exist",
   );
 });
 
