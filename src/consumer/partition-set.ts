@@ -23,6 +23,8 @@ import type { TemporarySubscription } from "./provisioning/temporary-subscriptio
 const missingPollMs = 500;
 /** How often a subscription checks for added partitions. */
 const partitionsPollMs = 60_000;
+/** The first check on a new topic. The delay then doubles. */
+const newTopicPollMs = 500;
 /**
  * How long a topic must be reported missing before the client treats it as missing. A broker that has just started may
  * not know its topics yet.
@@ -78,7 +80,9 @@ export class PartitionSet {
     await openAll(layout);
     const count = partitionCount(layout);
     // Another client may have been creating the partitions when they were counted.
-    if (hasNewPartition(cluster, topic, count) || (count > 0 && count < (create?.partitions ?? 0))) {
+    const mayGrow =
+      this.#isNew() || hasNewPartition(cluster, topic, count) || (count > 0 && count < (create?.partitions ?? 0));
+    if (mayGrow && count > 0) {
       const latest = await findLayout(cluster, topic, signal);
       if (partitionCount(latest) > count) {
         this.#missingAt = now();
@@ -87,7 +91,9 @@ export class PartitionSet {
     }
     this.#state = "open";
     if (layout.kind === "partitioned" && !Array.isArray(partitions)) {
-      void this.polling.withSignal((signal) => this.#pollPartitions(signal));
+      void this.polling.withSignal((signal) =>
+        this.#pollPartitions(mayGrow ? newTopicPollMs : partitionsPollMs, signal),
+      );
     }
   }
 
@@ -115,7 +121,7 @@ export class PartitionSet {
     if (this.#host.options.from === "beginning" && !isAdding) {
       return "earliest";
     }
-    return isAdding || now() - this.#missingAt < newTopicMs ? "earliest-if-reliable" : "latest";
+    return isAdding || this.#isNew() ? "earliest-if-reliable" : "latest";
   }
 
   /** Ends early once the topic is recreated, because a non-reliable one drops messages until the consumers are back. */
@@ -160,6 +166,10 @@ export class PartitionSet {
     return this.runOnAll((consumer) => consumer.close());
   }
 
+  #isNew(): boolean {
+    return now() - this.#missingAt < newTopicMs;
+  }
+
   async #open(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
     const { context, options, temporary, ackTimeouts } = this.#host;
     const { topic } = consumer.status();
@@ -188,14 +198,18 @@ export class PartitionSet {
     );
   }
 
-  async #pollPartitions(signal: AbortSignal): Promise<void> {
+  async #pollPartitions(firstDelayMs: number, signal: AbortSignal): Promise<void> {
     // A partition that cannot be opened is retried on the next poll.
     const open = (added: PartitionConsumer) =>
       this.#openAdded(added, signal).catch(async () => {
         await added.close();
         this.#consumers = this.#consumers.filter(({ consumer }) => consumer !== added);
       });
-    for (await sleep(partitionsPollMs, signal); !signal.aborted; await sleep(partitionsPollMs, signal)) {
+    for (let delayMs = firstDelayMs; ; delayMs = Math.min(2 * delayMs, partitionsPollMs)) {
+      await sleep(delayMs, signal);
+      if (signal.aborted) {
+        return;
+      }
       await findLayout(this.#host.context.cluster, this.#host.options.topic, signal)
         .then((layout) => Promise.all(layout.kind === "none" ? [] : this.#addConsumers(layout).map(open)))
         .catch(() => {});

@@ -1,14 +1,14 @@
-import { createProducer, DispatchStrategy } from "../../gen/danube/danube_api_wire.ts";
+import { createProducer, DispatchStrategy, topicPartitions } from "../../gen/danube/danube_api_wire.ts";
 import { createTopic } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { directTarget } from "../cluster/connections/connection-pool.ts";
+import { directTarget, type Target } from "../cluster/connections/connection-pool.ts";
 import { type Classification, classify } from "../cluster/errors/error-table.ts";
 import { recover } from "../cluster/errors/recovery.ts";
 import { partitionIndexOf } from "../cluster/names/topic-name.ts";
 import { createFeatureClassifier } from "../cluster/operations/admin-query.ts";
 import { waitForAssignment } from "../cluster/operations/owner-retry.ts";
 import { type Dispatch, dispatchOfIntent, type Intent } from "../cluster/topics/dispatch.ts";
-import { brokerTopicNames, layoutOf, listNames, partitionCount } from "../cluster/topics/partition-layout.ts";
+import { brokerTopicNames, layoutOf, partitionCount } from "../cluster/topics/partition-layout.ts";
 import { hasCreatedTopic, isConcurrentCreation } from "../cluster/topics/topic-creations.ts";
 import { DanubeError, isDanubeError } from "../errors.ts";
 import type { SubscriptionSpec } from "./ensure-subscription.ts";
@@ -33,6 +33,16 @@ export interface TopicSpec {
   readonly beforeCreate?: ((signal: AbortSignal) => Promise<unknown>) | undefined;
 }
 
+interface Inspection {
+  /** The broker that has listed the topic. It alone receives the creation. */
+  readonly seed: Target;
+  readonly partitions: number;
+  /** The topic or its partitions, as far as they do not exist. */
+  readonly missing: readonly string[];
+}
+
+const conflicts: readonly string[] = ["TOPIC_CONFLICT", "DISPATCH_MISMATCH", "SCHEMA_MISMATCH"];
+
 /**
  * Creates a missing topic, or the partitions that an interrupted creation has left out, and waits briefly for their
  * owners. Resolves with the number of partitions, which is 0 if the topic is not partitioned.
@@ -40,48 +50,54 @@ export interface TopicSpec {
  * @param grow Whether to add partitions to a topic that has fewer than `spec`.
  */
 export function createIfMissing(cluster: Cluster, spec: TopicSpec, signal: AbortSignal, grow = false): Promise<number> {
-  const { topicCreations, backoff, events } = cluster;
+  const { seeds, brokers, topicCreations, backoff, events, attemptTimeoutMs: timeoutMs } = cluster;
   const { topic, intent, subscriptions } = spec;
-  let missing: string[] = [];
+  const created = new Set<string>();
   let isCreating = false;
 
-  async function findMissing(): Promise<number> {
+  async function inspect(): Promise<Inspection> {
     isCreating = false;
-    const listed = await listNames(cluster, topic, signal);
+    const { seed, listed } = await seeds.query(async (url) => {
+      const seed = directTarget(url);
+      return {
+        seed,
+        listed: (await brokers.unary(seed, topicPartitions, { topic }, { timeoutMs, signal })).partitions,
+      };
+    });
     const layout = layoutOf(topic, listed);
     const mayAdd = grow || topicCreations.plannedPartitions(topic) === spec.partitions;
     const usesSpec = layout.kind === "none" || (layout.kind === "partitioned" && mayAdd);
-    const count = Math.max(partitionCount(layout), usesSpec ? (spec.partitions ?? 0) : 0);
+    const partitions = Math.max(partitionCount(layout), usesSpec ? (spec.partitions ?? 0) : 0);
     const existing = new Set(listed);
-    missing = brokerTopicNames(topic, count).filter((name) => !existing.has(name));
-    return count;
+    return { seed, partitions, missing: brokerTopicNames(topic, partitions).filter((name) => !existing.has(name)) };
   }
 
-  async function create(names: readonly string[]): Promise<void> {
+  async function create({ seed, missing }: Inspection): Promise<void> {
     if (subscriptions?.length) {
-      await checkConsumeAccess(cluster, topic, signal);
+      await checkConsumeAccess(cluster, seed, topic, signal);
     }
     await spec.beforeCreate?.(signal);
     signal.throwIfAborted();
     isCreating = true;
     // The last partition goes first, because other clients derive the partition count from its index.
-    await Promise.all(names.toReversed().map((name) => requestCreation(cluster, spec, name, signal)));
+    await Promise.all(missing.toReversed().map((name) => requestCreation(cluster, seed, spec, name, signal)));
   }
 
   // Every retry lists the topic again. CreateProducer for a topic that its owner is loading would make that broker load
   // it twice (`early-producer-opens-second-log`).
   async function attempt(): Promise<number> {
-    const created = new Set<string>();
-    let count: number;
-    do {
-      count = await findMissing();
-      for (const name of missing) {
+    for (;;) {
+      const inspection = await inspect();
+      for (const name of inspection.missing) {
         created.add(name);
       }
-    } while (missing.length > 0 && !(await runAlone(cluster, topic, signal, () => create(missing))));
-    // The calls that need the owners handle a failed lookup.
-    await Promise.allSettled(Array.from(created, (name) => waitForAssignment(cluster, name, signal)));
-    return count;
+      if (inspection.missing.length === 0 || (await runAlone(cluster, topic, signal, () => create(inspection)))) {
+        // The calls that need the owners handle a failed lookup.
+        const names = brokerTopicNames(topic, inspection.partitions).filter((name) => created.has(name));
+        await Promise.allSettled(names.map((name) => waitForAssignment(cluster, name, signal)));
+        return inspection.partitions;
+      }
+    }
   }
 
   function classifyFailure(reason: unknown): Classification {
@@ -100,11 +116,10 @@ export function createIfMissing(cluster: Cluster, spec: TopicSpec, signal: Abort
   return recover(attempt, { backoff, events, topic, signal, classify: classifyFailure });
 }
 
-const conflicts: readonly string[] = ["TOPIC_CONFLICT", "DISPATCH_MISMATCH", "SCHEMA_MISMATCH"];
-
 /** Sends the request that creates one topic or partition. Once sent, it is not canceled. Rejects with `CallFailure`. */
 async function requestCreation(
-  { seeds, brokers, topicCreations, attemptTimeoutMs: timeoutMs }: Cluster,
+  { brokers, topicCreations, attemptTimeoutMs: timeoutMs }: Cluster,
+  seed: Target,
   { topic, dispatch, intent, subject, producerName = "danube-js" }: TopicSpec,
   name: string,
   signal: AbortSignal,
@@ -116,17 +131,15 @@ async function requestCreation(
     dispatchStrategy: dispatch === "reliable" ? DispatchStrategy.Reliable : DispatchStrategy.NonReliable,
     schemaRef: subject === undefined ? undefined : { subject },
   };
-  const send = (url: string): Promise<unknown> =>
-    intent
-      ? brokers.unary(directTarget(url), createTopic, { name, intent, schemaSubject: subject }, limits)
-      : brokers.unary(directTarget(url), createProducer, producer, limits);
-  await seeds.query((url) =>
-    send(url).catch((reason) => {
-      if (!hasCreatedTopic(reason) && !isConcurrentCreation(reason, name) && !isServedElsewhere(reason)) {
-        throw reason;
-      }
-    }),
-  );
+  try {
+    await (intent
+      ? brokers.unary(seed, createTopic, { name, intent, schemaSubject: subject }, limits)
+      : brokers.unary(seed, createProducer, producer, limits));
+  } catch (reason) {
+    if (!hasCreatedTopic(reason) && !isConcurrentCreation(reason, name) && !isServedElsewhere(reason)) {
+      throw reason;
+    }
+  }
 }
 
 function isServedElsewhere(reason: unknown): boolean {
@@ -134,10 +147,8 @@ function isServedElsewhere(reason: unknown): boolean {
 }
 
 /** Rejects if the client could not create subscriptions, so that it does not leave a topic without them. */
-async function checkConsumeAccess(cluster: Cluster, topic: string, signal: AbortSignal): Promise<void> {
-  const query = (url: string) =>
-    isSubscriptionLoaded(cluster, { target: directTarget(url), topic }, noSubscription, signal);
-  await cluster.seeds.query(query).catch((reason) => {
+async function checkConsumeAccess(cluster: Cluster, target: Target, topic: string, signal: AbortSignal): Promise<void> {
+  await isSubscriptionLoaded(cluster, { target, topic }, noSubscription, signal).catch((reason) => {
     const { error } = classifyConsumerError("Subscribe", reason, topic);
     // Any other failure says nothing about the permission.
     if (error.code === "PERMISSION_DENIED") {

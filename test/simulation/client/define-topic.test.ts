@@ -115,8 +115,7 @@ scenario("a consumer completes a topic that another client has created a moment 
 scenario("a consumer that gives up while it creates the topic still completes it", async (sim) => {
   const cluster = await sim.startCluster(brokers["a cluster"]);
   const { app, danube, consumers } = spawn(sim, undefined);
-  cluster.fault({ rpc: "CreateProducer", delayMs: 400 });
-  cluster.fault({ rpc: "Nack", delayMs: 50, times: 100 });
+  cluster.fault({ rpc: "Nack", delayMs: 300, times: 100 });
   const subscribing = danube.subscribe({ ...consumers.billing, signal: app.timeoutSignal(500) });
   await expect(subscribing).rejects.toMatchObject({ code: "CANCELED" });
   expect(cluster.topics().map((state) => state.topic)).toContain(topic);

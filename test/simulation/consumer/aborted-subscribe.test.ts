@@ -13,12 +13,12 @@ scenario("delivers messages that arrive after an aborted subscribe() to the next
   const { send } = await danube.createProducer({ topic, deduplicate: true });
   await send("a");
   cluster.fault({ rpc: "Subscribe", delayMs: 300 });
-  const streams = cluster.calls("ReceiveMessages");
+  const closes = cluster.calls("CloseConsumer");
   const controller = new AbortController();
   void sim.sleep(100).then(() => controller.abort());
   await expect(danube.subscribe({ ...exclusive, signal: controller.signal })).rejects.toMatchObject({
     code: "CANCELED",
   });
-  await sim.eventually(() => expect(cluster.calls("ReceiveMessages")).toBe(streams + 2), 20_000);
+  await sim.eventually(() => expect(cluster.calls("CloseConsumer")).toBe(closes + 1), 20_000);
   expect(await texts(await danube.subscribe(exclusive), 1, 5_000)).toEqual(["a"]);
 });

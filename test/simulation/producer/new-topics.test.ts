@@ -62,6 +62,15 @@ describe("a new topic", () => {
     await creating;
   });
 
+  scenario("is not requested from a second seed while the first is slow", async (sim) => {
+    const { cluster, danube } = await setUp(sim, { brokers: 3 });
+    cluster.fault({ rpc: "CreateProducer", delayMs: 3_000 });
+    const creating = danube.createProducer({ topic });
+    await sim.sleep(2_900);
+    expect(cluster.calls("CreateProducer")).toBe(1);
+    await creating;
+  });
+
   scenario.slow("does not delay the other topics that consumers create", async (sim) => {
     const { danube } = await setUp(sim, { brokers: 3 });
     const subscribe = (_: unknown, i: number) =>
@@ -157,6 +166,7 @@ describe("a topic whose partitions are still being created", () => {
   scenario.each([{}, { partitions: [0, 1] }])("is read in full by a consumer with %j", async (sim, options) => {
     const { danube } = await halfCreated(sim);
     const billing = await danube.subscribe({ topic, subscription: "billing", ...options });
+    await sim.sleep(1_000);
     expect(billing.status().partitions).toHaveLength(2);
   });
 });
