@@ -1,8 +1,7 @@
-import { getSubscriptionFailurePolicy } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { isUnavailableFeature, queryOwner } from "../cluster/operations/admin-query.ts";
 import { retryOnOwner } from "../cluster/operations/owner-retry.ts";
-import { hasStoredCursor } from "../cluster/operations/topic-admin.ts";
+import { isEstablished } from "../cluster/operations/topic-admin.ts";
 import { CallFailure } from "../transport/call-failure.ts";
 import { isSubscriptionLoaded } from "./loaded-subscription.ts";
 import { classifyConsumerError } from "./subscribe-errors.ts";
@@ -31,10 +30,8 @@ export async function hasSubscription(
   });
   return (
     isLoaded ||
-    queryOwner(cluster, feature, topic, signal, async (query) => {
-      // A failure policy alone retains nothing. The first consumer stores a type, but exclusive reads like none.
-      const { subscriptionType, failurePolicy } = await query(getSubscriptionFailurePolicy, { topic, subscription });
-      return subscriptionType !== 0 || (failurePolicy !== undefined && hasStoredCursor(query, topic, subscription));
-    }).catch((error) => (isUnavailableFeature(error) ? false : Promise.reject(error)))
+    queryOwner(cluster, feature, topic, signal, (query) => isEstablished(query, topic, subscription)).catch((error) =>
+      isUnavailableFeature(error) ? false : Promise.reject(error),
+    )
   );
 }

@@ -15,6 +15,7 @@ import { redeliveryCases } from "./consumers/redelivery.ts";
 import { subscriptionCases } from "./consumers/subscriptions.ts";
 import { taskCases } from "./consumers/tasks.ts";
 import type { Case } from "./fixture.ts";
+import { provisioningCases } from "./provisioning.ts";
 
 /** The cases for Node, Deno and Bun. */
 export const allCases: readonly Case[] = [
@@ -31,6 +32,7 @@ export const allCases: readonly Case[] = [
   ...taskCases,
   ...plainCallCases,
   ...firstDeployCases,
+  ...provisioningCases,
   ...adminCases,
   ...bufferReuseCases,
   ...interceptedBufferReuseCases,

@@ -59,3 +59,13 @@ test.each([
     '"create.subscriptions',
   );
 });
+
+test('passes "from" to the producer and to every consumer that may create the subscription', () => {
+  const subscriptions = [{ name: "billing" }, { name: "analytics", from: "beginning" }] as const;
+  const { producer, consumers } = defineTopic({ topic: "orders", subscriptions });
+  expect([producer.subscriptions, consumers.billing.create?.subscriptions]).toEqual([subscriptions, subscriptions]);
+  expect([consumers.billing.from, consumers.analytics.from]).toEqual([undefined, "beginning"]);
+  expect(() => defineTopic({ topic: "orders", dispatch: "non-reliable", subscriptions })).toThrow(
+    '"subscriptions[1].from" requires reliable dispatch',
+  );
+});

@@ -54,6 +54,18 @@ export async function hasStoredCursor(query: RpcInvoker, topic: string, subscrip
   return backlog < end;
 }
 
+/**
+ * Whether a stored type or cursor proves that a reliable topic or partition has the subscription, and not only its
+ * failure policy. The type exclusive reads like no type at all, and brokers hide the cursor of a name with a slash.
+ */
+export async function isEstablished(query: RpcInvoker, topic: string, subscription: string): Promise<boolean> {
+  return (
+    (await query(getSubscriptionFailurePolicy, { topic, subscription })).subscriptionType !== 0 ||
+    ((await query(listSubscriptions, { name: topic })).subscriptions.includes(subscription) &&
+      hasStoredCursor(query, topic, subscription))
+  );
+}
+
 /** The broker's diagnosis of a subscription in one partition. */
 export interface BrokerDiagnosis {
   /**

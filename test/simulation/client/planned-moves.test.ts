@@ -96,7 +96,7 @@ for (const [name, setUp] of Object.entries(setups)) {
 
 scenario.each([
   { brokers: 1, roundTrips: 2 },
-  { brokers: 3, roundTrips: 3 },
+  { brokers: 3, roundTrips: 2 },
 ])("a producer per job takes a fixed number of round trips: %j", async (sim, { brokers, roundTrips }) => {
   await (await sim.startCluster({ brokers })).createTopic(topic);
   const danube = sim.spawn({ rttMs }).connect();

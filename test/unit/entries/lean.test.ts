@@ -74,10 +74,6 @@ test.each<[string, (danube: Danube) => unknown]>([
   ["createRequester()", ({ createRequester }) => createRequester({ topic: "/default/lean" })],
   ["cancel()", ({ cancel }) => cancel({ topics: ["/default/lean"], task: "t" })],
   ["health()", ({ health }) => health()],
-  [
-    '"subscriptions"',
-    ({ createProducer }) => createProducer({ topic: "/default/lean", subscriptions: [{ name: "s" }] }),
-  ],
 ])("rejects %s with UNSUPPORTED before connecting", async (name, use) => {
   const { danube } = await client();
   await expect(async () => use(danube)).rejects.toMatchObject({
@@ -87,6 +83,12 @@ test.each<[string, (danube: Danube) => unknown]>([
     ),
   });
   expect(danube.status().counters.transports).toBe(0);
+});
+
+test("creates the listed subscriptions", async () => {
+  const { danube, broker } = await client();
+  await danube.createProducer({ topic: "/default/lean", subscriptions: [{ name: "s" }] });
+  expect([broker.calls("Subscribe"), broker.calls("ReceiveMessages")]).toEqual([1, 0]);
 });
 
 test("rejects danube.schemas calls and suggests the full entry point", async () => {

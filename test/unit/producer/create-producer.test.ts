@@ -63,8 +63,8 @@ describe("createProducer", () => {
 
   test("leaves no timer after the producer is created", async () => {
     const { create } = setUp();
-    const { producer } = await create({ name: "n" });
-    expect(producer).toMatchObject({ topic, name: "n", partitions: 0, dispatch: "non-reliable" });
+    const { producer } = await create({ name: "n", dispatch: "reliable" });
+    expect(producer).toMatchObject({ topic, name: "n", partitions: 0, dispatch: "reliable" });
     expect(vi.getTimerCount()).toBeLessThanOrEqual(clientListeners);
   });
 });
@@ -291,7 +291,7 @@ describe("failed send attempts", () => {
     const { create, placement, count, events } = setUp({
       sendMessage: (_, url) => (url === "http://a:1" ? Promise.reject(unknownProducer) : {}),
     });
-    const { producer } = await create({ order: "none" });
+    const { producer } = await create({ order: "none", dispatch: "reliable" });
     placement.url = `http://${"b".repeat(60)}:1`;
     const [large, ...others] = [9_870, 1, 1, 1].map((bytes) => trackPromise(producer.send(new Uint8Array(bytes))));
     await vi.advanceTimersByTimeAsync(10_000);
