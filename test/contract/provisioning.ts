@@ -19,8 +19,8 @@ export const provisioningCases: Case[] = [
   {
     name: "listed subscriptions of every type keep the first message, and accept a consumer of any name",
     async run({ connect, topic }) {
-      const { warnings, onEvent } = recordWarnings();
-      const danube = connect({ onEvent });
+      const warnings: string[] = [];
+      const danube = connect({ onEvent: recordWarnings(warnings) });
       const subscriptions = types.map((type) => ({ name: type, type }));
       await (await danube.createProducer({ topic: topic(), subscriptions })).send("first");
       for (const type of types) {
@@ -46,8 +46,7 @@ export const provisioningCases: Case[] = [
   {
     name: "a consumer that waits for its topic receives the topic's first message",
     async run({ connect, topic }) {
-      const { onEvent } = recordWarnings();
-      const danube = connect({ onEvent });
+      const danube = connect({ onEvent() {} });
       await danube.ready();
       const subscribing = danube.subscribe({ topic: topic(), subscription: "billing" });
       await sleep(1_000);
