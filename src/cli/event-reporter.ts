@@ -35,8 +35,7 @@ export function createEventReporter(
       }
     } else if (event.type === "warning" && !(event.code === "NO_BROKER_ANSWERS" && isReported)) {
       isReported ||= event.code === "NO_BROKER_ANSWERS";
-      // Only consumers are advised to select partitions.
-      report(toCliMessage(event, { partitions: "--partition" }));
+      report(toCliMessage(event));
     }
   };
 }

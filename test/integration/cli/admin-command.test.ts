@@ -164,6 +164,9 @@ describe("subscriptions", () => {
     expect(await outputOf("subscriptions", "unsubscribe", topic, "billing")).toBe(`billing of ${topic}: not found`);
     const other = await subscribedTopic("team/billing");
     expect(await outputOf("subscriptions", "unsubscribe", other, "team/billing", "--yes")).toMatch(/: deleted$/);
+    const live = { topic: newTopic(), subscription: "team/board" };
+    await (await danube.subscribe({ ...live, type: "exclusive", create: { dispatch: "non-reliable" } })).close();
+    expect(await outputOf("subscriptions", "unsubscribe", live.topic, "team/board", "--yes")).toMatch(/: deleted$/);
   });
 
   test("subscriptions policy preserves the settings that are not specified", async () => {

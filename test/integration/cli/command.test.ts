@@ -223,8 +223,8 @@ describe("quickstart", () => {
 
 describe("broker", () => {
   test("exits 2 for an unknown name in --faults", async () => {
-    const { code, stderr } = await run(["broker", "--port", "0", "--faults", "lag-is-lost,nonsense"]);
+    const { code, stderr } = await run(["broker", "--port", "0", "--faults", "seek-leaves-stream-open,nonsense"]);
     expect(code).toBe(2);
-    expect(stderr).toMatch(/--faults must be one of .*lag-is-lost/);
+    expect(stderr).toMatch(/--faults must be one of .*seek-leaves-stream-open/);
   });
 });

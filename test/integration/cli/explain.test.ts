@@ -10,5 +10,5 @@ test("subscriptions explain prints the backlog and the broker's diagnosis", asyn
   await Promise.all(numberedTexts(25).map((text) => broker.publish(topic, text)));
   await expect.poll(() => orders.status().received).toBe(10);
   const { stdout } = await run(["subscriptions", "explain", topic, "billing"], "", { DANUBE_URL: broker.adminUrl });
-  expect(stdout).toMatch(/backlog of up to 25.*\n {2}broker: /s);
+  expect(stdout).toMatch(/backlog of 25.*\n {2}broker: /s);
 });

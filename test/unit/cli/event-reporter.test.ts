@@ -52,12 +52,5 @@ test("replaces option names with CLI flags in warnings", () => {
 
 test("reports dropped messages, except those that are left when the command ends", () => {
   const dropped = (message: string): DanubeEvent => ({ type: "warning", code: "MESSAGES_DROPPED", message });
-  expect(linesFor(dropped("overflow"), withDetails(dropped("closed"), { lostAtClose: "messages" }))).toEqual([
-    "overflow",
-  ]);
-});
-
-test("names the flag with which a consumer selects partitions", () => {
-  const warning: DanubeEvent = { type: "warning", code: "KEY_SHARED_UNRELIABLE", message: 'use "partitions"' };
-  expect(linesFor(withDetails(warning, { options: ["partitions"] }))).toEqual(["use --partition"]);
+  expect(linesFor(dropped("overflow"), withDetails(dropped("closed"), { lostAtClose: true }))).toEqual(["overflow"]);
 });
