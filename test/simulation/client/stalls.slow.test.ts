@@ -162,7 +162,7 @@ describe("stalls", () => {
 
     scenario.each([0, 25_000])("reports a code path without ack() if the others take %i ms", async (sim, ms) => {
       const { app, danube, orders } = await ackLate(sim, (i) => (i % 2 === 0 ? ms : undefined));
-      await sim.until(() => orders.status().received >= 18, 600_000);
+      await sim.until(() => orders.status().received >= 20, 600_000);
       await sim.until(() => app.warnings("ACK_MISSING").length > 0, Math.max(reportMs, 2 * ms + 2_000));
       expect(danube.status().stalls).toMatchObject([{ code: "ACK_MISSING" }]);
     });

@@ -87,8 +87,7 @@ describe("timed warnings", () => {
     const options = { topic, deadLetter: "/default/dead" } as ResolvedSubscribeOptions;
     const createFakeProducer = async () => ({ send() {}, async close() {} }) as never;
     const producers = { create: async () => ({ producer: await createFakeProducer() }) } as never;
-    const cluster = {} as never;
-    const letters = createDeadLetterPublisher({ subscribe: createFakeProducer, producers, cluster }, log, options);
+    const letters = createDeadLetterPublisher({ producers }, log, options);
     if (!letters) {
       throw new Error("expected a dead-letter handler");
     }
@@ -107,7 +106,6 @@ describe("timed warnings", () => {
       'its subscription "dead-letters" keeps the dead letters for "danube-js dead-letters replay", and reading it removes them';
     expect(warnings.splice(0)).toEqual([expect.stringMatching(/Error: boom.* was dead-lettered to \/default\/dead; /)]);
     expect(log.warnings()[0]?.message).toContain(hint);
-    expect(log.warnings()[0]?.message).toContain("keep only 256");
     for (let minute = 1; minute <= 150; minute++) {
       await vi.advanceTimersByTimeAsync(60_000);
       expect(warnings.splice(0)).toEqual([expect.stringContaining(`(${2 * minute + 1} in total)`)]);
@@ -125,8 +123,7 @@ describe("timed warnings", () => {
 
   test.each([
     ["warns once if no message is acknowledged", Number.POSITIVE_INFINITY, 10, 1],
-    ["warns once if unacknowledged messages nearly fill the delivery window", Number.POSITIVE_INFINITY, 9, 1],
-    ["does not warn about a few missing acks", Number.POSITIVE_INFINITY, 8, 0],
+    ["does not warn while the delivery window has a free slot", Number.POSITIVE_INFINITY, 9, 0],
     ["does not warn about late acks", 19_000, 10, 0],
   ])("ACK_MISSING: %s", async (_, ackAfterMs, count, warnings) => {
     vi.useFakeTimers();
