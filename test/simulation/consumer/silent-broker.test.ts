@@ -38,6 +38,8 @@ describe("a hung broker", () => {
       expect(app.warnings().at(-1)?.message).toMatch(`(ReceiveMessages for ${topic}: ${cluster.urls[owner]} did not`);
       cluster.resume(owner);
       await sim.eventually(() => expect(danube.health()).toEqual({ ready: true, live: true, reasons: [] }), 3_000);
+      // The consumer moves its stream to the new connection.
+      await sim.sleep(2_000);
     }
   });
 
