@@ -1,7 +1,6 @@
 import type { Danube, Producer, Schema, SchemaType, ValidationOptions } from "@danube-messaging/client";
 import { equal, rejection } from "./assert.ts";
 import type { CaseContext } from "./fixture.ts";
-import { recordWarnings } from "./support.ts";
 
 // Schema assertions that several cases share.
 
@@ -92,17 +91,4 @@ export async function registeredAs<T>(
   equal([latest.version, latest.type], [1, type], `the version and type of ${name}`);
   const [message] = await reader.take(1);
   equal([message?.schemaId, message?.schemaVersion], [latest.schemaId, 1], `the schema tag of ${name}`);
-}
-
-/** Asserts that a schema type that a broker without a registry lacks is declared as bytes, with a single warning. */
-export async function createRawProducer<T>({ connect, topic }: CaseContext, schema: Schema<T, unknown>): Promise<void> {
-  const warnings: string[] = [];
-  const { createProducer, schemas } = connect({ onEvent: recordWarnings(warnings) });
-  const name = schema.subject ?? "";
-  await createProducer({ topic: topic(name), schema });
-  await createProducer({ topic: topic(name), name: "again", schema });
-  equal(warnings, ["SCHEMA_DIFFERS"], `warnings of ${name}`);
-  // The definition is still stored.
-  const { definition = "" } = schema;
-  equal(await schemas.ofTopic(topic(name)), { subject: name, type: "bytes", definition });
 }

@@ -51,7 +51,8 @@ test.each(unmarked.producers)(
 );
 
 test.each(marked.producers)("does not send with the producer of $topic that is marked as lost", async (options) => {
-  const { producer, calls, storedSend } = await resume(marked, { ...options, route: () => 0 });
+  const checks = options.partitions ? brokerChecks : [];
+  const { producer, calls, storedSend } = await resume(marked, { ...options, route: () => 0 }, checks);
   await producer.send("hello");
   const sends = calls.filter(({ name }) => name === "SendMessage");
   expect(sends).toHaveLength(1);

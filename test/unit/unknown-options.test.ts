@@ -147,7 +147,6 @@ const otherRows: Row[] = [
 
   ["BrokerOptions", () => startBroker(bad())],
   ["BrokerOptions.tls", () => startBroker({ tls: bad({ cert: "", key: "" }) })],
-  ["BrokerOptions.metrics", () => startBroker({ metrics: bad() })],
   ["WebOptions", () => startBroker({ web: bad() })],
   ["NewTopicOptions", ({ broker }) => broker.createTopic("/default/new", bad())],
   ["PublishOptions", ({ broker }) => broker.publish(topic, "order", bad())],

@@ -50,6 +50,6 @@ test("names --admin if the broker does not serve the admin API", async () => {
   broker.fault({ rpc: "ListBrokers", code: 12 });
   expect(await run(["topics", "list", "--broker", url])).toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/^danube: UNSUPPORTED: .* does not serve the admin API; set --admin to/),
+    stderr: expect.stringMatching(/^danube: UNSUPPORTED: .* does not serve the admin API; .*set --admin to/),
   });
 });

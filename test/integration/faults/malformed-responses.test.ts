@@ -8,6 +8,7 @@ import {
   MessageResponseSchema,
   ProducerResponseSchema,
   TopicLookupResponseSchema,
+  TopicPartitionsResponseSchema,
 } from "../../../gen/danube/danube_api_pb.ts";
 import { connect } from "./connect.ts";
 
@@ -61,6 +62,12 @@ async function serve(
       if (path.endsWith("TopicLookup")) {
         const response = { responseType: LookupType.Connect, connectUrl: url, brokerUrl: url };
         respondOk(stream, toBinary(TopicLookupResponseSchema, create(TopicLookupResponseSchema, response)));
+      } else if (path.endsWith("TopicPartitions")) {
+        const partitions = ["/default/odd", "/default/aging"];
+        respondOk(
+          stream,
+          toBinary(TopicPartitionsResponseSchema, create(TopicPartitionsResponseSchema, { partitions })),
+        );
       } else if (path.endsWith("CreateProducer")) {
         respondOk(stream, toBinary(ProducerResponseSchema, create(ProducerResponseSchema, { producerId: 5n })));
       } else if (!path.endsWith("SendMessage")) {

@@ -43,7 +43,7 @@ test("tries no other port if the URL does not serve the admin API", async () => 
   const { topics, dialed } = await connected(broker.adminUrl);
   await expect(topics.delete(orders)).rejects.toMatchObject({
     code: "UNSUPPORTED",
-    message: expect.stringMatching(/does not serve the admin API; set "url"/),
+    message: expect.stringMatching(/does not serve the admin API; .*set "url".*upgrade the broker/),
   });
   expect(dialed).toEqual([broker.adminUrl]);
 });

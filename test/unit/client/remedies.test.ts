@@ -25,7 +25,10 @@ test("the errors for a bare Zod schema suggest json()", async () => {
 
 test("the errors for an admin port as the broker suggest the client port", async () => {
   const { broker, client } = await createFixture();
-  const danube = client({ brokers: broker.adminUrl });
+  for (const rpc of ["TopicLookup", "TopicPartitions", "HealthCheck", "CloseConsumer"] as const) {
+    broker.fault({ rpc, code: 12, message: "", times: Number.POSITIVE_INFINITY });
+  }
+  const danube = client();
   const results = await Promise.allSettled([
     danube.ready(),
     danube.subscribe(billing),

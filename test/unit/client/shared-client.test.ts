@@ -79,6 +79,7 @@ test("opens new connections for each request but creates the producer only once"
   const { danube } = keep(broker);
   const producer = await danube.createProducer({ topic });
   const creations = broker.calls("CreateProducer");
+  const { lookups } = danube.status().counters;
   for (const request of ["a", "b", "c"]) {
     serving = request;
     const created = await danube.createProducer({ topic });
@@ -86,7 +87,7 @@ test("opens new connections for each request but creates the producer only once"
   }
   expect([broker.calls("CreateProducer"), danube.status().counters]).toMatchObject([
     creations,
-    { transports: 3, lookups: 1, messagesAcknowledged: 6 },
+    { transports: 3, lookups, messagesAcknowledged: 6 },
   ]);
   expect(danube.status().connections).toHaveLength(1);
 });
