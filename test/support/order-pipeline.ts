@@ -1,4 +1,3 @@
-import type { Admin } from "../../src/entries/admin.ts";
 import type { Danube, DanubeEvent, Message } from "../../src/entries/main.ts";
 
 const partitions = 4;
@@ -29,8 +28,8 @@ export interface OrderPipeline {
 export interface PipelineOptions {
   /** Suffix that makes the topic names unique. */
   name: string;
-  /** Creates the clients of one service. */
-  connect(service: string, onEvent: (event: DanubeEvent) => void): { danube: Danube; admin: Admin | undefined };
+  /** Creates the client of one service. */
+  connect(service: string, onEvent: (event: DanubeEvent) => void): Danube;
 }
 
 export async function startPipeline({ name, connect }: PipelineOptions): Promise<OrderPipeline> {
@@ -44,21 +43,20 @@ export async function startPipeline({ name, connect }: PipelineOptions): Promise
   const deadLettered = new Set<number>();
 
   function startService(service: string) {
-    const { danube, admin } = connect(service, (event) => {
+    const danube = connect(service, (event) => {
       if (event.type === "owner-found") {
         owners.set(event.topic, event.url);
       }
     });
     clients.push(danube);
-    return { danube, admin };
+    return danube;
   }
 
   function subscribe(service: string, topic: string, subscription: string) {
-    const { danube, admin } = startService(service);
-    return danube.subscribe({ topic, subscription, create: { dispatch: "reliable" }, admin });
+    return startService(service).subscribe({ topic, subscription, create: { dispatch: "reliable" } });
   }
 
-  const { send } = await startService("api").danube.createProducer({
+  const { send } = await startService("api").createProducer({
     topic: orders,
     partitions,
     dispatch: "reliable",
@@ -78,7 +76,7 @@ export async function startPipeline({ name, connect }: PipelineOptions): Promise
   letters.run(({ json }) => deadLettered.add((json() as Order).id)).catch(() => {});
 
   for (let share = 0; share < workers; share++) {
-    const { danube, admin } = startService(`worker ${share}`);
+    const danube = startService(`worker ${share}`);
     const { request } = await danube.createRequester({ topic: pricing, replyTopic: replies });
     const subscription = await danube.subscribe({
       topic: orders,
@@ -86,7 +84,6 @@ export async function startPipeline({ name, connect }: PipelineOptions): Promise
       type: "exclusive",
       partitions: { share, of: workers },
       deadLetter: failed,
-      admin,
     });
     const bill = async ({ json, bytes }: Message) => {
       await request(bytes, { timeoutMs: 3_000 });

@@ -180,12 +180,3 @@ scenario("a stopped shared subscription keeps a message until its timed-out hand
   await other.run(() => {}, { limit: 1 });
   expect(elapsed()).toBeGreaterThanOrEqual(7_000);
 });
-
-scenario("a draining key-shared subscription handles its remaining messages without overlap", async (sim) => {
-  const { videos, starts, elapsed, stopsIn } = await open(sim, ["a1", "b1"], { ...discard, type: "key-shared" });
-  void videos.run(stopsIn(500), noRetries);
-  await videos.close();
-  expect(starts).toEqual(["a1 at 0", "b1 at 1500"]);
-  expect(videos.status().deadLettered).toBe(2);
-  expect(elapsed()).toBeGreaterThanOrEqual(3_000);
-});

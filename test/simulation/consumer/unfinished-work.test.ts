@@ -119,11 +119,11 @@ describe("a handler's result", () => {
   });
 });
 
-describe.each([true, false])("a stream that reads ahead (Produce: %s)", (mayProduce) => {
+describe.each([true, false])("a stream that reads ahead (the dispatch query succeeds: %s)", (canQuery) => {
   async function read(sim: Simulation, dispatch: string, options?: Partial<SubscribeOptions>, acks = false) {
     const { cluster, events, jobs } = await open(sim, options, dispatch);
-    if (!mayProduce) {
-      cluster.fault({ rpc: "CreateProducer", ...denied });
+    if (!canQuery) {
+      cluster.fault({ rpc: "Subscribe", ...denied });
     }
     const reader = jobs.readable({ limit: 3 }).getReader();
     const readAll = async () => {
@@ -161,13 +161,13 @@ describe.each([true, false])("a stream that reads ahead (Produce: %s)", (mayProd
   scenario("keeps the only message of a reliable topic", async (sim) => {
     const { cluster, jobs } = await open(sim);
     await cluster.publish(topic, "job");
-    if (!mayProduce) {
-      cluster.fault({ rpc: "CreateProducer", ...denied });
+    if (!canQuery) {
+      cluster.fault({ rpc: "Subscribe", ...denied });
     }
     const reader = jobs.readable({ limit: 1 }).getReader();
     await reader.read();
     const [{ status }] = await Promise.allSettled([reader.read()]);
-    expect(status).toBe(mayProduce ? "rejected" : "fulfilled");
+    expect(status).toBe(canQuery ? "rejected" : "fulfilled");
     expect(await jobs.run(() => {}, { forMs: 1_000 })).toMatchObject({ handled: 1 });
   });
 });
