@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { ownerOf, setUp } from "../fixture.ts";
+import { denied, ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 
 const topic = "/default/orders";
@@ -11,6 +11,8 @@ scenario.each([
   ["gets a new subscription after a failover", true, 2],
 ])("a client's next requester %s", async (sim, _, failsOver, subscriptions) => {
   const { cluster, app, danube } = await setUp(sim, { brokers: 3, faults: "0.23" });
+  // With the permission, a requester deletes its subscription.
+  cluster.fault({ rpc: "Unsubscribe", ...denied });
   void (await sim.spawn().connect().subscribe(worker)).run(({ reply }) => reply("pong"));
   const first = await danube.createRequester({ topic });
   // Long enough for the broker to store the cursor.
