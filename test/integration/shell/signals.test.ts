@@ -35,10 +35,10 @@ describe("produce on SIGINT", () => {
 
   test.each([
     [100, 100],
-    [2_000, 501],
+    [2_000, 502],
   ])("after reading %i lines from a pipe, sends %i despite backpressure", async (count, sent) => {
     const topic = await newTopic();
-    // Until the first acknowledgement, the producer accepts only one message.
+    // Until the first acknowledgement, the producer accepts only two messages.
     const end = broker.fault({ rpc: "SendMessage", delayMs: 2_000 });
     const before = broker.calls("SendMessage");
     const { child, ended } = start(["produce", topic], environment());
