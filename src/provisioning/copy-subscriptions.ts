@@ -8,7 +8,7 @@ import { awaitOptional } from "../cluster/operations/optional-query.ts";
 import { fetchStoredRange } from "../cluster/operations/stored-log.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
 
-// Extends the subscriptions of a reliable topic to added partitions. Requires Danube 0.17 or later.
+// Extends the subscriptions of a reliable topic to added partitions.
 
 /** Runs `operation` against the owner of the partition `name`. May repeat it after a transient failure. */
 export type WithOwner = <T>(name: string, operation: (query: RpcInvoker) => Promise<T>) => Promise<T>;

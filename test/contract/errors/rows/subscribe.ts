@@ -4,6 +4,7 @@ import {
   type ConsumerRequest,
   ConsumerRequest_InitialPosition as InitialPosition,
   TopicLookupResponse_LookupType as LookupType,
+  type ConsumerRequest_SubscriptionType as SubscriptionType,
   type TopicLookupResponse,
 } from "../../../../gen/danube/danube_api_pb.ts";
 import { prepareCall } from "../calls.ts";
@@ -144,6 +145,16 @@ export const subscribeRows: ErrorRow[] = [
     ...limited,
     setups: ["policies"],
     provoke: subscribeAlongside("shared", ["one", "first"], ["one", "second"], ["one", "third"]),
+  },
+  {
+    id: "subscribe-type",
+    rpcs: ["Subscribe"],
+    when: "the type of a new subscription is unknown, as only in the query for the dispatch",
+    status: Code.PermissionDenied,
+    message: "Not able to subscribe to the topic … due to Should not get here",
+    error: { code: "UNAVAILABLE" },
+    recovery: "time",
+    provoke: subscribing((request) => (request.subscriptionType = 7 as SubscriptionType)),
   },
   {
     id: "subscribe-position",
