@@ -227,7 +227,7 @@ const plannedMove: fc.Arbitrary<Scenario> = fc.record({
   ...withoutConsumers,
 });
 
-/** A service is deployed while its replicas have a backlog that they could handle within the stop timeout. */
+/** A service is deployed while its replicas have a backlog. */
 const busyDeploy: fc.Arbitrary<Scenario> = fc.record({
   seed,
   events: deploy.map((event) => [{ ...event, atS: 2, stopTimeoutS: 20, times: 1 }]),
@@ -242,6 +242,22 @@ const busyDeploy: fc.Arbitrary<Scenario> = fc.record({
   requester: fc.constant(null),
 });
 
+/** An owner stays down until its topic has failed over. Only that loses a log, and few other scenarios get there. */
+const failover: fc.Arbitrary<Scenario> = fc.record({
+  seed,
+  events: fc
+    .tuple(
+      eventOf("kill-broker", { partition: index, forS: oneOf(45), times: oneOf(1) }),
+      fc.array(fc.oneof(move, deploy, fault), { maxLength: 1 }),
+    )
+    .map(([kill, others]) => [{ ...kill, atS: kill.atS % 30 }, ...others]),
+  cluster: cluster.map((spec) => ({ ...spec, brokers: 3, bugs: true })),
+  topic: topic.map((spec): TopicSpec => ({ ...spec, dispatch: "reliable" })),
+  publishers: publisher.map((spec) => [{ ...spec, messages: 80, intervalMs: 1_000, bytes: 0 }]),
+  services: service.map((spec) => [spec]),
+  requester: fc.constant(null),
+});
+
 export const scenarios: fc.Arbitrary<Scenario> = fc
   .oneof(
     { arbitrary: publishersOnly, weight: 6 },
@@ -249,6 +265,7 @@ export const scenarios: fc.Arbitrary<Scenario> = fc
     longOutage,
     plannedMove,
     busyDeploy,
+    failover,
   )
   .map(feasible)
   .map(withReplica);
