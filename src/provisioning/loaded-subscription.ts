@@ -1,16 +1,16 @@
 import { nack } from "../../gen/danube/danube_api_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Owner } from "../cluster/routing/ownership.ts";
-import { now } from "../lib/time.ts";
-import { CallFailure, isStatusFailure } from "../transport/call-failure.ts";
-import { DeadlineExceeded } from "../wire/code.ts";
+import { inheritedReason, noLongerNeeded, onAbort } from "../lib/abort.ts";
+import { waitFor } from "../lib/timeout.ts";
+import { isStatusFailure } from "../transport/call-failure.ts";
 
 /** A name that no subscription has. */
 export const noSubscription = "danube-js: no subscription";
 /** An offset that no message has. */
 const noOffset = 2n ** 64n - 1n;
 /** How long a Nack may wait for its subscription, apart from the network. */
-const queueWaitMs = 500;
+const queueWaitMs = 400;
 
 /**
  * Whether the owner has loaded a subscription, which it does from the first Subscribe until it unloads the topic. One
@@ -19,12 +19,12 @@ const queueWaitMs = 500;
  * The admin API does not report this, so the query nacks a message that does not exist. It needs only `Consume`.
  */
 export async function isSubscriptionLoaded(
-  { brokers, attemptTimeoutMs }: Cluster,
+  { brokers, attemptTimeoutMs: timeoutMs }: Cluster,
   { target, topic }: Pick<Owner, "target" | "topic">,
   subscription: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  async function query(subscriptionName: string, timeoutMs: number): Promise<boolean> {
+  async function query(subscriptionName: string, signal: AbortSignal): Promise<boolean> {
     const msgId = { producerId: 0n, topicName: topic, brokerAddr: "", topicOffset: noOffset };
     try {
       await brokers.unary(target, nack, { msgId, subscriptionName }, { timeoutMs, signal });
@@ -38,22 +38,24 @@ export async function isSubscriptionLoaded(
     }
   }
 
-  if (subscription === noSubscription) {
-    return query(subscription, attemptTimeoutMs);
+  /** Resolves with `undefined` if a later Nack for another name overtakes the query by far. */
+  async function queryUnlessBlocked(): Promise<boolean | undefined> {
+    const controller = new AbortController();
+    const stopListening = onAbort(signal, () => controller.abort(inheritedReason(signal)));
+    const response = query(subscription, controller.signal);
+    try {
+      if (await waitFor(response, queueWaitMs)) {
+        return await response;
+      }
+      await Promise.race([response, query(noSubscription, controller.signal)]);
+      return (await waitFor(response, queueWaitMs)) ? await response : undefined;
+    } finally {
+      stopListening?.();
+      controller.abort(noLongerNeeded);
+    }
   }
-  const isLoaded = await query(subscription, Math.min(attemptTimeoutMs, 2 * queueWaitMs)).catch(ignoreTimeout);
-  if (isLoaded !== undefined) {
-    return isLoaded;
-  }
-  // A consumer that has stopped reading blocks the calls for its subscription (`unread-stream-blocks-subscription`). If
-  // a Nack for another name gets through, then only a loaded subscription can delay this one.
-  const startedAt = now();
-  await query(noSubscription, attemptTimeoutMs);
-  return (await query(subscription, Math.ceil(queueWaitMs + 4 * (now() - startedAt))).catch(ignoreTimeout)) ?? true;
-}
 
-function ignoreTimeout(reason: unknown): undefined {
-  if (!(reason instanceof CallFailure && (reason.kind === "deadline" || reason.status === DeadlineExceeded))) {
-    throw reason;
-  }
+  // A consumer that has stopped reading blocks the calls for its subscription (`unread-stream-blocks-subscription`),
+  // which is therefore loaded. One such result could be a lost request.
+  return (await queryUnlessBlocked()) ?? (await queryUnlessBlocked()) ?? true;
 }
