@@ -76,7 +76,6 @@ export const closeCases: Case[] = [
         const options = { topic: topic(), subscription: subscription() };
         const { send } = await connect().createProducer({ topic: topic(), dispatch });
         const stopped = await connect().subscribe(options);
-        await stopped.run(() => {}, { forMs: 1 });
         stopped.stop();
         await send("first");
         const other = await connect().subscribe(options);
@@ -84,6 +83,8 @@ export const closeCases: Case[] = [
           equal(textsOf(await take(other, 1)), ["first"]);
         } else {
           await sleep(1_000);
+          // The stop applies to this read.
+          await stopped.run(() => {});
           equal(textsOf(await take(stopped, 1)), ["first"]);
         }
       },

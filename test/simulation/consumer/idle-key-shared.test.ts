@@ -54,7 +54,6 @@ scenario.each([
   const stopped = await danube.subscribe(ticker);
   const other = await sim.spawn().connect().subscribe(ticker);
   void other.run(() => {});
-  await stopped.run(() => {}, { forMs: 10 });
   stopped.stop();
   for (const key of numberedTexts(8)) {
     await cluster.publish(topic, "price", { key });
