@@ -5,7 +5,6 @@ const longFiles = [
   "test/simulation/random/stored.slow.test.ts",
   "test/simulation/operations/operations.slow.test.ts",
   "test/package/package.test.ts",
-  "test/integration/faults/generations.test.ts",
   "test/integration/faults/network.test.ts",
   "test/integration/sweep/sweep.test.ts",
 ];

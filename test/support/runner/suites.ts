@@ -152,7 +152,7 @@ const storedScenarios = "test/simulation/random/stored.slow.test.ts";
 const browserContract = "test/runtimes/browser/contract.test.ts";
 const webKitTest = "test/runtimes/browser/webkit.test.ts";
 /** These faults concern the protocol, whose code is the same on every runtime. */
-const protocolFaults = ["test/integration/faults/{accounting,generations,load,malformed-responses,ownership}.test.ts"];
+const protocolFaults = ["test/integration/faults/{accounting,load,malformed-responses,ownership}.test.ts"];
 const realSockets = "test/promises/sending/real-sockets.slow.test.ts";
 const fakeTime = ["test/support/fake-time.ts"];
 /** Simulations allocate many short-lived objects. */
