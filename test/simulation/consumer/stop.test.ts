@@ -109,6 +109,27 @@ scenario.each([
   expect([seen, app.warnings()]).toEqual([["b", "c"], []]);
 });
 
+scenario.each(["shared", "key-shared"])(
+  "a closing %s replica takes no more non-reliable messages",
+  async (sim, type) => {
+    const { cluster, app, danube } = await setUp(sim);
+    await cluster.createTopic(topic, { dispatch: "non-reliable" });
+    const closing = await danube.subscribe({ topic, subscription: "s", type });
+    void closing.run(() => app.sleep(5_000), { concurrency: 2, order: "none" });
+    await cluster.publish(topic, "slow");
+    await cluster.publish(topic, "slow");
+    const staying = await sim.spawn().connect().subscribe({ topic, subscription: "s", type });
+    const closed = closing.close();
+    await sim.sleep(100);
+    for (let i = 0; i < 20; i++) {
+      await cluster.publish(topic, "order", { key: `key ${i}` });
+      await sim.sleep(10);
+    }
+    await closed;
+    expect(staying.status().received).toBe(20);
+  },
+);
+
 scenario("a timeout passed to stop() does not abort the next run()", async (sim) => {
   const { cluster, subscription } = await open(sim);
   await cluster.publish(topic, "one");

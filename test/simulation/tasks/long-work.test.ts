@@ -131,6 +131,18 @@ scenario.each([
   expect(signal.aborted).toBe(false);
 });
 
+scenario("a rejected checkpoint abandons no job while the dispatch is unknown", async (sim) => {
+  const { danube, cluster } = await setUp(sim);
+  await cluster.createTopic(topic, { dispatch: "non-reliable" });
+  const first = held(await danube.subscribe({ topic, subscription: "workers" }));
+  // The query for the dispatch is a Subscribe call.
+  const end = cluster.fault({ rpc: "Subscribe", code: 14, message: "unavailable", times: 1_000 });
+  await cluster.publish(topic, "job");
+  const [, { checkpoint, signal }] = await first;
+  await Promise.all([checkpoint(1), sim.sleep(1_000).then(end)]);
+  expect(signal.aborted).toBe(false);
+});
+
 scenario("a checkpoint waits for the consumer to reconnect", async (sim) => {
   const { app, danube, cluster } = await setUp(sim);
   const jobs = await danube.subscribe(workers);

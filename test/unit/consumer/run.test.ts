@@ -191,7 +191,7 @@ test("aborts the handler when another process takes over the subscription", asyn
   );
   await vi.waitFor(() => expect(tried).toBe(1));
   partition.source.markLost();
-  dispatcher.dropLost(partition.source, true);
+  dispatcher.dropLost(partition.source);
   expect(await done).toMatchObject({ handled: 0 });
   expect([tried, partition.forgotten, events.length]).toEqual([1, [0], 1]);
 });
