@@ -91,7 +91,7 @@ export const dispatchCases: Case[] = [
     name: "a reliable topic accepts producers with different reliable() options",
     async run({ connect, topic, read }) {
       const danube = connect();
-      const [first] = options;
+      const first = { segmentSizeMb: 5, retention: "until-expired", retentionSeconds: 3_600 } as const;
       const { send, dispatch } = await danube.createProducer({ topic: topic(), dispatch: reliable(first) });
       equal(dispatch, "reliable");
       const reader = await read(topic());

@@ -279,7 +279,7 @@ test("the deployment refuses a required field, and accepts added partitions and 
   expect((await deploy()).code).toBe(0);
   rollBack();
   expect(await deploy()).toEqual({ code: 0, stderr: "" });
-  await using admin = connectAdmin({ url: broker.urls, token: "valid-token" });
+  await using admin = connectAdmin({ url: broker.urls.join(), token: "valid-token" });
   expect(await admin.subscriptions.exists("/store/orders-part-4", "billing")).toBe(true);
   expect(await admin.subscriptions.failurePolicy("/store/orders-part-4", "billing")).toMatchObject({
     ackTimeoutMs: 600_000,
@@ -288,7 +288,7 @@ test("the deployment refuses a required field, and accepts added partitions and 
 
 test("the deployment refuses an existing topic without partitions", async () => {
   const { broker, start } = await setUp("node");
-  await using admin = connectAdmin({ url: broker.urls, token: "valid-token" });
+  await using admin = connectAdmin({ url: broker.urls.join(), token: "valid-token" });
   await admin.namespaces.create("store");
   await admin.topics.create("/store/orders", { dispatch: "reliable" });
   const { result } = await start("deploy");

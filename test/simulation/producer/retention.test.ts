@@ -50,7 +50,9 @@ scenario.each(["created", "lazy"])("a %s producer applies it unless send gives a
 
 scenario("a writable stream applies it", async (sim) => {
   const { danube, options, ttlsOf } = await start(sim);
-  await ReadableStream.from(["order"]).pipeTo((await danube.createProducer(options)).writable<string>());
+  const writer = (await danube.createProducer(options)).writable<string>().getWriter();
+  await writer.write("order");
+  await writer.close();
   expect(ttlsOf()).toEqual([60]);
 });
 

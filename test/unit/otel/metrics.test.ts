@@ -121,7 +121,7 @@ test("sets the stall metric to 1 during a stall and to 0 afterwards", () => {
 test("temporary subscriptions share their series, while spans and durable subscriptions keep their names", async () => {
   const topic = "/default/chat";
   await broker.createTopic(topic);
-  await using admin = connectAdmin({ url: broker.urls });
+  await using admin = connectAdmin({ url: broker.urls.join() });
   const danube = newClient();
   async function visit(temporary: boolean): Promise<string> {
     await using chat = await danube.subscribe({ topic, subscription: `v-${crypto.randomUUID()}`, temporary, admin });
