@@ -1,5 +1,6 @@
 import type { Condition, Level } from "../../cluster/health/stall-monitor.ts";
 import type { DispatchState } from "../../cluster/topics/dispatch.ts";
+import { detailsOf } from "../../lib/error-details.ts";
 import { now } from "../../lib/time.ts";
 import { briefErrorText, errorMessage } from "../../lib/user-callbacks.ts";
 import type { DispatcherSnapshot } from "../dispatch/dispatcher.ts";
@@ -17,7 +18,9 @@ export function collectFindings<T>(
 ): Finding[] {
   const { failure, reader, queued, inFlight } = dispatcher;
   if (failure) {
-    return [{ level: "dead", message: `the subscription failed: ${failure.message}; subscribe again` }];
+    // The client replaces a stranded subscription of its own, so a restart of the process would not help.
+    const level = detailsOf(failure).isStranded ? "info" : "dead";
+    return [{ level, message: `the subscription failed: ${failure.message}; subscribe again` }];
   }
   const findings: Finding[] = [];
   const add = (level: Level, message: string) => findings.push({ level, message });
