@@ -2,20 +2,14 @@ import type { Message } from "@danube-messaging/client";
 import { expect, test } from "vitest";
 import { HandledLedger } from "./handled-ledger.ts";
 
-test.each([
-  { isTakeover: true, offsets: [2, 0, 1], excused: { "takeover-starts-with-a-newer-message": 2 }, violations: 0 },
-  { isTakeover: true, offsets: [0, 2, 1], excused: {}, violations: 1 },
-  { isTakeover: false, offsets: [2, 0, 1], excused: {}, violations: 2 },
-])("only the start of a takeover excuses a reordering: $offsets, takeover $isTakeover", (row) => {
+test("each message behind a newer one is a violation", () => {
   const ledger = new HandledLedger("partition", () => 0);
-  const consumer = { name: "successor", isTakeover: row.isTakeover };
-  for (const offset of row.offsets) {
+  const consumer = { name: "successor" };
+  for (const offset of [2, 0, 1]) {
     const message = { topic: "/default/orders", offset, publishedAt: new Date(0), text: () => String(offset) };
     ledger.begin(consumer, message as Message)(true);
   }
-  const { excused, violations } = ledger.reportFor([]);
-  expect(excused).toEqual(row.excused);
-  expect(violations).toHaveLength(row.violations);
+  expect(ledger.reportFor([]).violations).toHaveLength(2);
 });
 
 test.each([

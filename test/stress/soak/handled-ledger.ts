@@ -17,8 +17,6 @@ export interface Consumer {
   readonly name: string;
   /** When close() was called. */
   closedAt?: number;
-  /** Whether it subscribed while its predecessor was still open. */
-  isTakeover?: boolean;
 }
 
 /** A message in a broker's log. */
@@ -61,8 +59,6 @@ export class HandledLedger {
   readonly #bugs: BugWindows | undefined;
   readonly #messages = new Map<string, MessageRecord>();
   readonly #newest = new Map<string, MessageRecord>();
-  /** The offset with which each consumer began on each topic. */
-  readonly #firstOffsets = new Map<string, number>();
   readonly #violations: string[] = [];
   readonly #excused: HandlingReport["excused"] = {};
   readonly #unseenRestarts: number[] = [];
@@ -94,9 +90,6 @@ export class HandledLedger {
     const before = record.handlings.filter((handling) => handling.consumer === consumer);
     const handling: Handling = { consumer, startedAt: this.#elapsed() };
     record.handlings.push(handling);
-    if (!this.#firstOffsets.has(`${consumer.name} ${topic}`)) {
-      this.#firstOffsets.set(`${consumer.name} ${topic}`, record.offset);
-    }
     if (before.some(({ isHandled }) => isHandled)) {
       this.#addViolation(record, "was redelivered to a consumer that had already handled it");
     } else if (before.some(({ endedAt }) => endedAt === undefined)) {
@@ -177,16 +170,9 @@ export class HandledLedger {
     const isFromNewLog = this.#bugs && newest && message.publishedAt > newest.publishedAt;
     if (!newest || newest.offset <= message.offset || isFromNewLog) {
       this.#newest.set(orderKey, message);
-    } else if (newest.handlings.some(({ consumer }) => this.#tookOverAfter(consumer, message))) {
-      this.#excuse("takeover-starts-with-a-newer-message");
     } else if (!this.#bugs?.bugAt(message.topic, Date.now())) {
       this.#addViolation(message, `was handled out of order, behind offset ${newest.offset}`);
     }
-  }
-
-  /** Whether the consumer took over, and its very first message was newer than this one. */
-  #tookOverAfter({ name, isTakeover = false }: Consumer, { topic, offset }: MessageRecord): boolean {
-    return isTakeover && (this.#firstOffsets.get(`${name} ${topic}`) ?? 0) > offset;
   }
 
   #excuse(exception: ExceptionName): void {

@@ -74,9 +74,9 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
   }
 
   /** Starts a consumer and returns a function that closes it. */
-  async function consume(random: Random, isTakeover = false): Promise<() => Promise<void>> {
+  async function consume(random: Random): Promise<() => Promise<void>> {
     const subscription = await subscribe(random);
-    const consumer: Consumer = { name: `${readMode.name} ${++opened}`, isTakeover };
+    const consumer: Consumer = { name: `${readMode.name} ${++opened}` };
     logLine(`${topic}: ${consumer.name} is open`);
     if (openCount++ === 0 && readMode.consumers > 1 && fixture.crashCount?.() !== crashCountAtClose) {
       ledger.recordUnseenRestart();
@@ -129,7 +129,7 @@ export async function startSubscriber(options: SubscriberOptions, readMode: Read
       }
       if (stage === "troubled" && random.below(3) === 0) {
         // As in a rolling update, start the next consumer before closing this one.
-        const next = await consume(random, true);
+        const next = await consume(random);
         await end();
         end = next;
       } else {

@@ -37,27 +37,4 @@ export const deliveryFailures: Readonly<Record<string, Matcher>> = {
       .map(({ id }) => sendsById.get(id)?.key);
     return backlog.includes(send.id) && blockers.every((id) => !servedKeys.includes(sendsById.get(id)?.key));
   },
-
-  /**
-   * A replica that was replaced finishes a job after a failover has lost the log. Its acknowledgement
-   * applies to the new message with the same offset.
-   */
-  "late-acknowledgement-hits-new-log": ({ kind, subscription, send }, analysis) => {
-    const { services, history, storedById } = analysis;
-    const consumedAt = history.consumedAt.get(`${subscription} ${send?.id}`);
-    if (kind !== "message lost" || !send || consumedAt === undefined) {
-      return false;
-    }
-    const partition = storedById.get(send.id)?.[0]?.topic;
-    const attempts = services.find((service) => service.subscription === subscription)?.attempts ?? [];
-    const logLosses = history.losses.filter(
-      ({ cause, topic }) => cause === "killed-broker-loses-log" && topic === partition,
-    );
-    return attempts.some(
-      ({ id, startedAt, endedAt = 0 }) =>
-        storedById.get(id)?.[0]?.topic === partition &&
-        Math.abs(consumedAt - endedAt) < 1_000 &&
-        logLosses.some(({ at }) => startedAt < at && at < endedAt),
-    );
-  },
 };

@@ -1,6 +1,5 @@
 import type { History, LossRecord } from "../history.ts";
-import { pausedMs, seconds, type Violation } from "../invariants/analysis.ts";
-import { sampleMs } from "../monitor.ts";
+import { seconds, type Violation } from "../invariants/analysis.ts";
 import type { Matcher } from "./matcher.ts";
 
 /** The loss in a failover that, according to a violation, no replica has reported. */
@@ -39,16 +38,5 @@ export const lossReportFailures: Readonly<Record<string, Matcher>> = {
       loss?.cause === "killed-broker-loses-log" &&
       !attempts.some(({ id, startedAt }) => startedAt <= loss.at && storedById.get(id)?.[0]?.topic === loss.topic)
     );
-  },
-
-  /**
-   * A consumer is frozen throughout a failover, which it cannot tell from a planned move afterwards. See "Consuming" in
-   * docs/edge-cases.md.
-   */
-  "frozen-consumer-misses-a-failover": (violation, { services, history }) => {
-    const loss = unreportedFailoverLoss(violation, history);
-    const replicas = services.find(({ subscription }) => subscription === violation.subscription)?.processes ?? [];
-    // A broker skips messages only once the consumer has resumed and subscribed again.
-    return loss !== undefined && replicas.every((process) => pausedMs(process, loss.at - sampleMs, loss.at) > 0);
   },
 };

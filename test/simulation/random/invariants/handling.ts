@@ -93,16 +93,7 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
       previousOf.set(`${stored.topic} ${scope}`, first);
       if (previous && overtakes(service, first, previous) && !wasSkippedAsExpired(analysis, first, previous)) {
         const message = `${first.process.name} started ${send.id} at ${seconds(first.startedAt)}, ahead of ${previous.id}`;
-        const overtaken = sendsById.get(previous.id) as Send;
-        let exception: ExceptionName | undefined;
-        if (
-          takeoverTimes(service, stored.topic).some((at) => overtaken.startedAt <= at && at <= first.startedAt) ||
-          startsReclaimedStream(analysis, service, first, previous)
-        ) {
-          // Resubscribing at the first message would restore the order, but loses messages on a real broker.
-          exception = "takeover-starts-with-a-newer-message";
-        }
-        yield { kind: "handling order", subscription, send, message, exception };
+        yield { kind: "handling order", subscription, send, message };
       }
     }
   }
@@ -112,30 +103,6 @@ export function* handlingOrderHolds(analysis: Analysis): Iterable<Violation> {
 function wasSkippedAsExpired({ sendsById }: Analysis, first: Attempt, previous: Attempt): boolean {
   const { expiresAt = Number.POSITIVE_INFINITY } = sendsById.get(previous.id) as Send;
   return previous.process !== first.process && expiresAt <= first.startedAt;
-}
-
-/** When a partition of an exclusive subscription passed from one replica to another. */
-function takeoverTimes({ spec, processes }: ServiceHistory, partition: string): number[] {
-  const attachments = (isExclusive(spec) ? processes : [])
-    .flatMap((process) =>
-      process.events
-        .filter((event) => event.type === "attached" && event.topic === partition)
-        .map(({ at }) => ({ process, at })),
-    )
-    .sort((a, b) => a.at - b.at);
-  return attachments
-    .filter(({ process }, index) => index > 0 && process !== attachments[index - 1]?.process)
-    .map(({ at }) => at);
-}
-
-/**
- * Whether `first` is the first message of an exclusive partition after the replica of `previous` had it. A replica that
- * reclaims its stream emits no `attached` event, so `takeoverTimes` lacks such a takeover.
- */
-function startsReclaimedStream(analysis: Analysis, service: ServiceHistory, first: Attempt, previous: Attempt) {
-  const log = logOf(analysis, first.id);
-  const preceding = service.attempts.slice(0, service.attempts.indexOf(first)).findLast(({ id }) => log.includes(id));
-  return isExclusive(service.spec) && previous.process !== first.process && preceding?.process === previous.process;
 }
 
 export function promisesOrder(analysis: Analysis): boolean {
