@@ -41,7 +41,7 @@ interface Inspection {
   readonly missing: readonly string[];
 }
 
-const conflicts: readonly string[] = ["TOPIC_CONFLICT", "DISPATCH_MISMATCH", "SCHEMA_MISMATCH"];
+const conflicts: readonly string[] = ["TOPIC_CONFLICT", "DISPATCH_MISMATCH"];
 
 /**
  * Creates a missing topic, or the partitions that an interrupted creation has left out, and waits briefly for their

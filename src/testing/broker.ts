@@ -197,8 +197,8 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     },
     publish(message) {
       if (!message.msgId) {
-        // Real brokers reset the stream instead.
-        throw new ConnectError("missing msg_id", Code.InvalidArgument);
+        // A real broker's handler crashes, which resets the stream.
+        throw new ConnectError("", Code.Canceled);
       }
       const { producerId, topicName } = message.msgId;
       const topic = producers.get(producerId);

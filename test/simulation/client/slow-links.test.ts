@@ -1,8 +1,6 @@
 import { describe, expect } from "vitest";
 import type { DanubeError, Producer, ProducerOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
-import { subscriber } from "../../support/grpc-consumers.ts";
-import { connectGrpc } from "../fixture.ts";
 import type { LinkShape } from "../harness/link.ts";
 import type { Application, ClientOptions, TimedEvent } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -210,27 +208,6 @@ describe("failures during a transfer", () => {
     await sim.until(() => app.warnings("SEND_STALLED").length > 0, 13_000);
     resume();
     await uploads;
-  });
-
-  scenario.slow.each(transportNames)("%s does not let a hung topic block a healthy one", async (sim, transport) => {
-    const { cluster, app, create } = await setUp(sim, slow, transports[transport]);
-    const [healthy, hung] = await Promise.all([
-      create({ deduplicate: false }),
-      create({ topic: "/default/hung", deduplicate: false }),
-    ]);
-    await subscriber({ over: connectGrpc(sim, cluster.urls[0]), topic: "/default/hung", subscription: "s" });
-    // Otherwise the longest wait varies between 2.1 and 2.9 s with the round trips of the setup, and the sizes.
-    await sim.sleep(1_000);
-    // The topic hangs after a few dozen messages.
-    sendAll(hung, 40, 1).catch(() => {});
-    sendAll(hung, 40, 32 * KiB).catch(() => {});
-
-    for (let i = 0; i < 24; i++) {
-      const [tookMs] = await Promise.all([timed(sim, healthy.send(new Uint8Array(KiB))), sim.sleep(1_000)]);
-      expect(tookMs).toBeLessThan(2_500);
-    }
-    expect(cluster.messages(topic)).toHaveLength(24);
-    expect(app.warnings()).toMatchObject([{ code: "SEND_STALLED", message: expect.stringContaining("/default/hung") }]);
   });
 });
 

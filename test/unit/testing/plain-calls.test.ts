@@ -81,7 +81,7 @@ test("rejects a message without an ID, or from a producer that belongs to anothe
   const { create, producers } = await start();
   const { producerId } = await create("a");
   await create("b");
-  expect(await failure(producers.sendMessage({}))).toBe("InvalidArgument: missing msg_id");
+  expect(await failure(producers.sendMessage({}))).toMatch(/^Canceled/);
   expect(await failure(producers.sendMessage({ msgId: { producerId, topicName: "/default/b" } }))).toBe(
     `PermissionDenied: The producer with id ${producerId} is not authorized for topic /default/b`,
   );

@@ -147,7 +147,12 @@ export const createRows: ErrorRow[] = [
         "TopicPartitions",
         (response) => (response.partitions = []),
       );
-      return { result: context.connect([noPartitions]).createProducer({ topic, partitions: 1 }), passes: false };
+      // A conflict is retried a few times, because the next listing normally shows the other client's topic.
+      return {
+        result: context.connect([noPartitions]).createProducer({ topic, partitions: 1 }),
+        passes: false,
+        calls: 2,
+      };
     },
   },
   {

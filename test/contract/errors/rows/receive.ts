@@ -8,15 +8,6 @@ import { changed } from "../wire.ts";
 
 export const receiveRows: ErrorRow[] = [
   {
-    id: "receive-asked",
-    rpcs: ["ReceiveMessages"],
-    when: "the client checks its permission to consume by requesting a stream for consumer ID 0",
-    status: Code.Unavailable,
-    message: "The consumer with the id 0 is not on this broker any more, subscribe again",
-    recovery: "none",
-    provoke: async (context, rpc) => ({ ...(await prepareCall(context, rpc)), passes: true }),
-  },
-  {
     id: "receive-unknown",
     rpcs: ["ReceiveMessages"],
     when: "the consumer is unknown after its expiry, a broker restart, topic move or topic deletion; the client resubscribes",

@@ -34,7 +34,8 @@ const subscribeAlongside = (
     for (const subscribeOptions of options) {
       await context.other().subscribe(subscribeOptions);
     }
-    return { result: context.connect().subscribe(last), passes: false };
+    // A refusal of an exclusive consumer is retried for a second, in case its predecessor is closing.
+    return { result: context.connect().subscribe(last), passes: false, calls: type === "exclusive" ? 3 : 1 };
   };
 };
 
