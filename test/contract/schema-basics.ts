@@ -102,7 +102,7 @@ export const schemaBasicCases: Case[] = [
     name: "eight clients can concurrently create the same producer for a new topic and subject",
     async run({ urls, connect, topic, subject }) {
       const schema = json(subject(), { schema: objectOf({ id: "integer" }) });
-      // Not read back: concurrent creation through several brokers can give a topic several owners. See
+      // Not read back: concurrent creation through several brokers can make an owner load the topic twice. See
       // docs/contributing/broker-faults.md.
       await Promise.all(
         Array.from({ length: 8 }, async (_, id) => {

@@ -28,7 +28,7 @@ const checks: Record<string, () => Promise<void> | void> = {
   "every dependency has a documented reason": checkDependenciesDocumented,
   "docs/errors.md lists every error code": checkCodesDocumented,
   "paths referenced in the docs and in source files exist": checkPathsExist,
-  "broker bug workarounds are named consistently in the code, tests and docs": checkWorkarounds,
+  "each emulated broker bug has a documented workaround": checkWorkarounds,
   "every test file belongs to one suite": checkTestFilesRun,
   "JSDoc links resolve to symbols": checkLinkTargets,
   "exported type names are unique": checkUniqueTypeNames,
