@@ -125,12 +125,12 @@ describe.each([
     expect(await count(wire, () => runJob({ messages: ["cold"], keeps: "nothing" }))).toEqual({ dials: 1, turns: 4 });
   });
 
-  test("the first send to a new topic takes an extra round trip to query partitions", async () => {
+  test("the first send to a new topic takes three more round trips to create it", async () => {
     const broker = await cluster({ brokers: 1, mode: "standalone" });
     const { wire, options } = await tapBroker(broker);
     expect(await count(wire, () => createJobRunner([], options)({ messages: ["cold"] }))).toEqual({
       dials: 1,
-      turns: 5,
+      turns: 7,
     });
   });
 
