@@ -91,7 +91,7 @@ test("ReceiveMessages looks up the consumer before it checks permissions", async
   const { broker, create, consumers } = await start();
   await create("a");
   const { consumerId } = await consumers.subscribe({ topicName: "a", subscription: "s", consumerName: "c" });
-  const receive = (id: bigint) => Array.fromAsync(consumers.receiveMessages({ consumerId: id }));
+  const receive = (id: bigint) => consumers.receiveMessages({ consumerId: id })[Symbol.asyncIterator]().next();
   broker.fault({ rpc: "ReceiveMessages", code: Code.PermissionDenied, message: "no binding", times: 2 });
   expect(await failure(receive(7n))).toMatch(/^Unavailable: The consumer with the id 7 is not on this broker/);
   expect(await failure(receive(consumerId))).toBe("PermissionDenied: no binding");

@@ -45,7 +45,7 @@ test("emulates unread-stream-blocks-subscription", async () => {
 });
 
 test('"0.23" enables every bug that does not depend on the storage backend', () => {
-  expect(new Set(brokerFaults).difference(resolveFaults("0.23"))).toEqual(new Set(["cold-reads-give-up"]));
+  expect(brokerFaults.filter((name) => !resolveFaults("0.23").has(name))).toEqual(["cold-reads-give-up"]);
   expect(resolveFaults(undefined).size).toBe(0);
 });
 
