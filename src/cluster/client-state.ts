@@ -6,7 +6,7 @@ import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
 import { createSeeds, type Seeds } from "./routing/seed-selector.ts";
-import type { CreationState } from "./topics/topic-creations.ts";
+import { type CreationState, createCreationState } from "./topics/topic-creations.ts";
 
 /**
  * The cached state of a client, shared by the requests of a Cloudflare Worker. It must hold only plain data, because a
@@ -35,7 +35,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     seeds: createSeeds(seeds, lastResponses),
     addressing: createAddressResolver(options),
     tokenState: { cached: undefined, recent: [] },
-    creationState: new Map(),
+    creationState: createCreationState(),
     failovers: new Map(),
   };
 }

@@ -1,5 +1,8 @@
 import type { Cluster } from "../cluster/cluster.ts";
 import { unlessAborted } from "../lib/abort.ts";
+import { sleep } from "../lib/timers.ts";
+
+const pollMs = 20;
 
 /**
  * Runs `create` under a lock of the client. If the lock is taken, only waits for it and resolves with `false`, because
@@ -13,7 +16,19 @@ export function runAlone(
 ): Promise<boolean> {
   signal.throwIfAborted();
   let hasWaited = false;
-  const result = topicCreations.lock(key, signal, async () => !hasWaited && create().then(() => true));
+  const result = topicCreations.lock(key, signal, async () => {
+    // Another request of a Worker may hold the key. Polls, because a promise of that request may never settle.
+    while (topicCreations.isHeld(key) && !signal.aborted) {
+      hasWaited = true;
+      await sleep(pollMs, signal);
+    }
+    if (hasWaited) {
+      return false;
+    }
+    const release = topicCreations.hold(key);
+    await create().finally(release);
+    return true;
+  });
   hasWaited = true;
   brokers.keepOpenUntil(result);
   return unlessAborted(result, signal);

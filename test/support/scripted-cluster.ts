@@ -7,7 +7,7 @@ import { RetryWatches } from "../../src/cluster/errors/retry-watches.ts";
 import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
 import { createOwnership, type Owner } from "../../src/cluster/routing/ownership.ts";
 import { createSeeds } from "../../src/cluster/routing/seed-selector.ts";
-import { createTopicCreations } from "../../src/cluster/topics/topic-creations.ts";
+import { createCreationState, createTopicCreations } from "../../src/cluster/topics/topic-creations.ts";
 import { createEventLog, type DanubeEvent } from "../../src/events.ts";
 import type { CallFailure } from "../../src/transport/call-failure.ts";
 import { builtInFetch } from "../../src/transport/fetch/transport.ts";
@@ -64,7 +64,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
     queryLayout: async () => ({ kind: "none" }),
-    topicCreations: createTopicCreations(new Map()),
+    topicCreations: createTopicCreations(createCreationState()),
     brokers,
     events: log,
     retries: new RetryWatches(),

@@ -1,5 +1,6 @@
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { createKeyedLock, type KeyedLock } from "../../lib/keyed-lock.ts";
+import { now } from "../../lib/time.ts";
 import { CallFailure } from "../../transport/call-failure.ts";
 import { classify } from "../errors/error-table.ts";
 import { withoutPartition } from "../names/topic-name.ts";
@@ -16,6 +17,9 @@ export interface TopicCreations {
    * each other's subscription. A topic's creation holds it under the topic's name.
    */
   readonly lock: KeyedLock;
+  /** Marks a key of `lock` as taken for the other requests of a Worker, until the returned function is called. */
+  hold(key: string): () => void;
+  isHeld(key: string): boolean;
   /** The options of the pending `subscribe` calls. */
   readonly subscribing: Set<{ readonly topic: string }>;
   /**
@@ -60,13 +64,24 @@ interface TopicSetup extends SetupProgress {
   partitions?: number | undefined;
 }
 
-/** The setups that have started and not succeeded, by topic. Plain data, so that a Worker's requests can share it. */
-export type CreationState = Map<string, TopicSetup>;
+/** Holds only plain data, so that the requests of a Cloudflare Worker can share it. */
+export interface CreationState {
+  /** The setups that have started and not succeeded, by topic. */
+  readonly setups: Map<string, TopicSetup>;
+  /** Maps each key to the end of its hold, on the monotonic clock. */
+  readonly holds: Map<string, number>;
+}
+
+export function createCreationState(): CreationState {
+  return { setups: new Map(), holds: new Map() };
+}
 
 /** Bounds memory if the setups of ever new topics fail. */
 const maxSetups = 10_000;
+/** A Worker's request may end without releasing its hold. */
+const maxHoldMs = 3_000;
 
-export function createTopicCreations(setups: CreationState): TopicCreations {
+export function createTopicCreations({ setups, holds }: CreationState): TopicCreations {
   function isUnfinished(topic: string): boolean {
     return Boolean(setups.get(topic)?.created.size);
   }
@@ -86,6 +101,13 @@ export function createTopicCreations(setups: CreationState): TopicCreations {
 
   return {
     lock: createKeyedLock(),
+    hold(key) {
+      const endsAt = now() + maxHoldMs;
+      setBounded(holds, key, endsAt, maxSetups);
+      // An expired hold may have a successor.
+      return () => void (holds.get(key) === endsAt && holds.delete(key));
+    },
+    isHeld: (key) => now() < (holds.get(key) ?? Number.NEGATIVE_INFINITY),
     subscribing: new Set(),
     markRequested(name) {
       // A rejection says nothing about an earlier request.

@@ -118,7 +118,8 @@ scenario("in a Worker, a later request creates the subscriptions that an earlier
   cluster.fault({ rpc: "Subscribe", delayMs: 3_600_000 });
   await expect(send("first", { timeoutMs: 1_000 })).rejects.toMatchObject({ outcome: "not-sent" });
   request++;
-  await send("second", { timeoutMs: 1_000 });
+  // The hung Subscribe holds other requests for 3 s.
+  await send("second", { timeoutMs: 3_000 });
   expect(await texts(await reader.subscribe(billing), 1)).toEqual(["second"]);
 });
 
