@@ -49,6 +49,8 @@ export const provisioningCases: Case[] = [
       const danube = connect({ onEvent() {} });
       await danube.ready();
       const subscribing = danube.subscribe({ topic: topic(), subscription: "billing" });
+      // Awaited below. The publish-only builds reject it before then.
+      subscribing.catch(() => {});
       await sleep(1_000);
       const { send } = await connect().createProducer({ topic: topic(), dispatch: "reliable", subscriptions: [] });
       await send("first");
