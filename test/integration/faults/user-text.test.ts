@@ -23,6 +23,7 @@ async function setUp() {
 test("a warning quotes the name in its command", async () => {
   await using setup = await setUp();
   const subscription = await setup.danube.subscribe({ topic, subscription: "billing #2", temporary: true });
+  setup.broker.fault({ rpc: "Unsubscribe", code: 7, message: "no binding grants ManageTopic", times: 100 });
   await subscription.close();
   expect(setup.warnings.get("SUBSCRIPTION_LEFT")).toContain(
     `\`danube-js subscriptions unsubscribe ${topic} 'billing #2'\``,

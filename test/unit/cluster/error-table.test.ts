@@ -19,7 +19,7 @@ const topic = "/default/orders";
 const consumerCalls: readonly ConsumerCall[] = ["Subscribe", "ReceiveMessages"];
 /** Ack failures are not classified. */
 const isClassified = (rpc: Rpc): rpc is Exclude<Rpc, "Ack"> => rpc !== "Ack";
-const allCalls: readonly AnyCall[] = [...allRpcs.filter(isClassified), "Authenticate"];
+const allCalls: readonly AnyCall[] = allRpcs.filter(isClassified);
 const isConsumerCall = (call: AnyCall): call is ConsumerCall => (consumerCalls as readonly string[]).includes(call);
 const classify = (call: AnyCall, reason: unknown, resource = topic): Classification =>
   isConsumerCall(call) ? classifyConsumerError(call, reason, resource) : classifyRegistryError(call, reason, resource);
