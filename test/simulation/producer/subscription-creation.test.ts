@@ -104,7 +104,10 @@ scenario.each(["abort", "close"])("an %s during the Subscribe leaves no consumer
   cluster.fault({ rpc: "Subscribe", delayMs: 500 });
   const controller = new AbortController();
   const creating = danube.createProducer({ ...listing("exclusive"), signal: controller.signal });
-  const failedAt = creating.then(expect.unreachable, () => sim.now());
+  const failedAt = creating.then(
+    () => expect.unreachable(),
+    () => sim.now(),
+  );
   await sim.until(() => cluster.calls("Subscribe") === 1);
   const interruptedAt = sim.now();
   if (interruption === "abort") {
