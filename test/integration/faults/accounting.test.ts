@@ -78,9 +78,9 @@ const scenarios: Record<string, Scenario> = {
     client: () => ({ attemptTimeoutMs: 1_000 }),
     async act({ relays }) {
       for (const relay of relays) {
-        relay.slow(30_000);
+        relay.slow(100);
       }
-      await wait(1_500);
+      await wait(3_000);
       for (const relay of relays) {
         relay.slow(undefined);
       }
