@@ -50,7 +50,7 @@ export async function runCommands(broker: EmbeddedBroker, folder: string, block:
   const env = { CLI: resolve("dist/src/cli/main.js"), DANUBE_URL: broker.urls[0], DANUBE_ADMIN_URL: broker.adminUrl };
   for (const command of commandsOf(block)) {
     const line = unattended(command).replace(otherBroker, other.urls.join());
-    const script = `set -o pipefail; danube() { node "$CLI" "$@"; }; ${line}`;
+    const script = `set -o pipefail; danube-js() { node "$CLI" "$@"; }; ${line}`;
     const { code, output } = await run("bash", ["-c", script], { cwd: folder, env, timeoutMs: 90_000 });
     expect(code, `${block.name}: ${command}\n${output}`).toBe(0);
   }
