@@ -1,4 +1,4 @@
-import { onAbort, untilAborted } from "./abort.ts";
+import { onAbort } from "./abort.ts";
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "./time.ts";
 
 /** The maximum timer delay in milliseconds (about 25 days). A longer delay would fire immediately. */
@@ -24,14 +24,6 @@ export function delay(callback: () => void, ms: number): () => void {
   const timer = setTimeout(callback, ms);
   unrefTimer(timer);
   return () => clearTimeout(timer);
-}
-
-/** Like {@link sleep}, but does not keep the process alive. */
-export async function sleepUnref(ms: number, signal?: AbortSignal): Promise<void> {
-  const elapsed = new AbortController();
-  const stop = delay(() => elapsed.abort(), ms);
-  await untilAborted(elapsed.signal, signal);
-  stop();
 }
 
 const { Deno } = globalThis as { Deno?: { unrefTimer?(id: number): void } };

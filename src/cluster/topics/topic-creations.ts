@@ -41,7 +41,7 @@ export interface TopicCreations {
 }
 
 /** What the setup of a topic is to create. */
-export interface TopicPlan {
+interface TopicPlan {
   readonly topic: string;
   readonly partitions?: number | undefined;
   readonly subscriptions?: readonly { readonly name: string }[] | undefined;

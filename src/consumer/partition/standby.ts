@@ -46,7 +46,7 @@ const pollMs = 500;
 /** The maximum time a live consumer needs to reclaim its stream, even on a slow connection. */
 const reclaimTimeoutMs = 2_000;
 /** How long another consumer may hold the stream when it is only probing for an active reader. */
-export const maxProbeHoldMs = 1_000;
+const maxProbeHoldMs = 1_000;
 /**
  * Time without an open stream after which a standby takes over. This is longer than a probe by another standby lasts.
  */
