@@ -1,4 +1,5 @@
-import type { ScriptRun } from "../history.ts";
+import type { ProcessRecord, ScriptRun } from "../history.ts";
+import { pausedMs } from "../invariants/analysis.ts";
 import { roundTripMs } from "../scenario.ts";
 import type { Matcher } from "./matcher.ts";
 
@@ -23,6 +24,26 @@ export const ownershipFailures: Readonly<Record<string, Matcher>> = {
       scenario.script?.replicaAfterMs !== undefined &&
       affected.length > 0 &&
       affected.every(({ topic }) => haveOverlapped(topic))
+    );
+  },
+
+  /**
+   * A replica freezes, or loses a request, while it creates a partitioned topic. Another one sees the count stand still,
+   * and takes it for final. See "Topics and producers" in docs/known-issues.md.
+   */
+  "frozen-creator-leaves-too-few-partitions": ({ kind, message, process }, { history }) => {
+    const sends = history.scriptRuns.find((run) => run.process === process)?.sends;
+    const failedAt = sends?.find(({ error }) => error?.code === "TOPIC_CONFLICT")?.settledAt ?? 0;
+    const wasStuck = (other: ProcessRecord) =>
+      other.startedAt < failedAt &&
+      (pausedMs(other, failedAt - 1_000, failedAt) > 0 ||
+        other.events.some(
+          (event) => event.type === "retrying" && /^CreateProducer .* did not respond/.test(event.error.message),
+        ));
+    return (
+      kind === "script send failed with TOPIC_CONFLICT" &&
+      message.includes("partition count mismatch") &&
+      history.scriptRuns.some((run) => run.process !== process && wasStuck(run.process))
     );
   },
 };
