@@ -26,7 +26,10 @@ test.each([
     .join("\n")
     .replaceAll("other:6650", target.urls.join());
   const env = { CLI: resolve("dist/src/cli/main.js"), DANUBE_URL: source.urls.join() };
-  const { code } = await run("sh", ["-c", `danube() { node "$CLI" "$@"; }; ${commands}`], { cwd: folder.path, env });
+  const { code } = await run("bash", ["-c", `danube-js() { node "$CLI" "$@"; }; ${commands}`], {
+    cwd: folder.path,
+    env,
+  });
   expect({ succeeds: code === 0, copied: target.messages(topic).length }).toEqual(expected);
 });
 
