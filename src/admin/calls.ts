@@ -7,7 +7,7 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { BrokerAdmin, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
+import { BrokerAdmin, type BrokerInfo, EmptySchema } from "../../gen/danube_admin/danube_admin_pb.ts";
 import { createCredentials, toTokenProvider } from "../cluster/auth/credentials.ts";
 import { isTokenFailure } from "../cluster/auth/token-failure.ts";
 import { createBrokerClient } from "../cluster/connections/broker-client.ts";
@@ -79,8 +79,10 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     gateway: false,
     mapBrokerUrl,
   });
-  /** The configured URL that calls start at, selected on first use. */
+  /** The URL that calls start at, selected on first use. */
   let selectedUrl: Promise<string> | undefined;
+  /** The cluster's brokers as last listed. They are tried if no configured URL responds. */
+  let members: readonly BrokerInfo[] = [];
 
   async function call<I, O>(rpc: RpcMethod<I, O>, request: I, resource: string, url: string): Promise<O> {
     const { signal } = closing;
@@ -93,6 +95,9 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     }
   }
 
+  const listBrokers = async (url: string) =>
+    (await call(toRpcMethod(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url)).brokers;
+
   /**
    * Returns the first configured URL that serves the admin API. The probe is a read-only request, because retrying a
    * write on several URLs could apply the write to the wrong cluster.
@@ -101,7 +106,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     const failures: unknown[] = [];
     for (const url of urls) {
       try {
-        await call(toRpcMethod(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url);
+        members = await listBrokers(url);
         return url;
       } catch (error) {
         // The token may still allow other calls.
@@ -115,7 +120,18 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
         failures.push(hasErrorCode(error, "UNSUPPORTED") ? noAdminApiError(url, error) : error);
       }
     }
-    throw failures[0];
+    return Promise.any(members.map(confirmMember)).catch(() => Promise.reject(failures[0]));
+  }
+
+  /** Returns a listed broker's URL if it still belongs to the cluster. Its address may have been reused. */
+  async function confirmMember({ brokerId, brokerAddr }: BrokerInfo): Promise<string> {
+    const url = resolveAddress(brokerAddr, urls[0] as string, "the cluster");
+    const listed = await listBrokers(url);
+    if (!listed.some((broker) => broker.brokerId === brokerId)) {
+      throw new Error(`${url} belongs to another cluster`);
+    }
+    members = listed;
+    return url;
   }
 
   function getUrl(): Promise<string> {
@@ -137,10 +153,10 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
       });
   }
 
-  /** Resolves the address that the broker at `sourceUrl` has redirected to. */
-  function resolveRedirect(address: string, sourceUrl: string, resource: string): string {
-    // Brokers report the scheme of their client port. Without it, the address gets that of the redirecting broker, so
-    // TLS is never downgraded.
+  /** Resolves an address that the broker at `sourceUrl` has advertised. */
+  function resolveAddress(address: string, sourceUrl: string, resource: string): string {
+    // Brokers report the scheme of their client port. Without it, the address gets that of its source, so TLS is
+    // never downgraded.
     const advertised = { connectUrl: address.replace(/^\w+:\/\//, ""), brokerUrl: "", proxy: false };
     try {
       return addresses.targetOf(advertised, "redirect", directTarget(sourceUrl)).url;
@@ -159,7 +175,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
         if (address === undefined || redirects === maxRedirects) {
           throw error;
         }
-        url = resolveRedirect(address, url, resource);
+        url = resolveAddress(address, url, resource);
       }
     }
   };

@@ -47,7 +47,7 @@ export async function checkExtendable(
       checked.add(subscription);
       const request = { topic: name, subscription };
       if (!(await calls.call(TopicAdmin.method.getSubscriptionFailurePolicy, request, name)).failurePolicy) {
-        const problem = `${topic} was not grown, because the new partitions might lack the subscription that is listed as ${subscription}: ${truncation}`;
+        const problem = `${topic} was not grown, because the new partitions might lack the subscription that is listed as ${subscription}: either it has never had a consumer, or its name is longer (${truncation})`;
         const fix = `set "grow", and run \`${createCommand(topic)}\` for it before you publish`;
         throw withDetails(new DanubeError("UNSUPPORTED", `${problem}; ${fix}`), { options: ["grow"] });
       }

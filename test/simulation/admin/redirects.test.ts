@@ -108,3 +108,12 @@ scenario("a subscription looks the owner up again after a redirect", async (sim)
   cluster.fault({ rpc: "ExplainConsumerStall", code: 9, message });
   expect((await consumer.explain()).partitions).toMatchObject([{ broker: { backlog: 3 } }]);
 });
+
+scenario("an admin client with one URL turns to the other brokers once that one is down", async (sim) => {
+  const { cluster, app } = await setUp(sim, { brokers: 3 });
+  const admin = app.connectAdmin({ url: cluster.urls[1] as string });
+  const namespaces = await admin.namespaces.list();
+  await cluster.kill(1);
+  await expect(admin.namespaces.list()).rejects.toMatchObject({ code: "UNAVAILABLE" });
+  expect(await admin.namespaces.list()).toEqual(namespaces);
+});
