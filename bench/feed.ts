@@ -4,9 +4,7 @@ import { environment } from "../scripts/run.ts";
 
 /** Messages are requested in batches of this size, which keeps the consumer's overhead negligible. */
 export const batchSize = 32;
-/**
- * Number of batches that the feeder may be ahead. Brokers buffer 256 messages for a slow consumer and drop older ones.
- */
+/** Number of batches that the feeder may be ahead, so that consumers read live messages and not a stored backlog. */
 export const maxBatchesAhead = 6;
 
 /** Controls the publishing to one topic. */

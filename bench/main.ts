@@ -75,7 +75,7 @@
 // embedded broker, if used, is the bottleneck for both.
 //
 // Consumers read reliable topics through a shared subscription, using the basic loop of each client. A separate process
-// publishes while fewer than 192 messages are in flight, because brokers drop messages once a consumer is 256 behind.
+// publishes while fewer than 192 messages are in flight, so that no backlog builds up.
 // The broker's window (dispatch.max_unacked_messages, default 10) determines the bottleneck. The plain server has a
 // window of 1,000 and sends as fast as messages are acknowledged. If nats-server is installed, that row is compared
 // with nats.js, which reads an in-memory stream and acknowledges each message. Latency is measured with one message in

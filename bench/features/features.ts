@@ -27,7 +27,6 @@ interface Context extends Pick<RowSpec, "client" | "natsServers"> {
   rust: string | undefined;
 }
 
-/** A batch stays below the 256 messages that brokers keep for each of the three partitions. */
 const sizes = [
   { kilobytes: 1, batchSize: 600, warmUpBatches: 40 },
   { kilobytes: 50, batchSize: 150, warmUpBatches: 8 },

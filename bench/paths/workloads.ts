@@ -161,7 +161,6 @@ function replaying(name: string, replay: Replay, isIn: (side: Side) => boolean):
       },
     };
   }
-  // Ten times the size stays below the 256 messages that brokers keep for a consumer.
   return { name: `replay: ${name}`, size: 20, unit: "dead letters", repeats: 1, isIn, create };
 }
 

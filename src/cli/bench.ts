@@ -53,7 +53,6 @@ async function run(values: BenchValues): Promise<number> {
   const rate = parseInteger("rate", values.rate, 1, 1_000_000);
   const durationMs = parseDuration("for", values.for) ?? 5_000;
   const size = parseInteger("size", values.size, minPayloadBytes, 4_000_000) ?? 1_024;
-  // The maximum stays below 256, because a subscription loses messages once it falls that far behind.
   const atOnce = parseInteger("at-once", values["at-once"], 1, 200) ?? 64;
   const dispatch = values["non-reliable"] ? "non-reliable" : "reliable";
   const topic = `/${values.namespace ?? "default"}/danube-bench-${crypto.randomUUID().slice(0, 8)}`;

@@ -67,10 +67,7 @@ export class CallFailure extends Error {
    * HTTP error. In that case, the value is the gRPC equivalent of the HTTP status.
    */
   readonly status: number | undefined;
-  /**
-   * The response headers and trailers. Set if `kind` is `"status"` and the response has custom metadata. Older brokers
-   * send error details in this metadata.
-   */
+  /** The response headers and trailers. Set if `kind` is `"status"` and the response has custom metadata. */
   readonly metadata: Headers | undefined;
 
   /** Creates a failure of the given kind. Intended for custom transports. */
