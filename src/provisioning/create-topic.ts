@@ -31,6 +31,8 @@ export interface TopicSpec {
   readonly subject?: string | undefined;
   /** Runs before anything is created, and can reject to prevent it. */
   readonly beforeCreate?: ((signal: AbortSignal) => Promise<unknown>) | undefined;
+  /** Replaces the CreateProducer call for a topic without partitions, so that the caller can keep that producer. */
+  readonly register?: ((seed: Target) => Promise<void>) | undefined;
 }
 
 interface Inspection {
@@ -79,8 +81,14 @@ export function createIfMissing(cluster: Cluster, spec: TopicSpec, signal: Abort
     await spec.beforeCreate?.(signal);
     signal.throwIfAborted();
     isCreating = true;
-    // The last partition goes first, because other clients derive the partition count from its index.
-    await Promise.all(missing.toReversed().map((name) => requestCreation(cluster, seed, spec, name, signal)));
+    // Other clients derive the partition count from the highest index. Only with an intent do the other requests wait
+    // for that one. Producers save the round trip, so if its request alone is lost, the count is too low until the retry.
+    const request = (name: string) => requestCreation(cluster, seed, spec, name, signal);
+    const names = missing.toReversed();
+    if (intent) {
+      await request(names.shift() as string);
+    }
+    await Promise.all(names.map(request));
   }
 
   // Every retry lists the topic again. CreateProducer for a topic that its owner is loading would make that broker load
@@ -120,7 +128,7 @@ export function createIfMissing(cluster: Cluster, spec: TopicSpec, signal: Abort
 async function requestCreation(
   { brokers, topicCreations, attemptTimeoutMs: timeoutMs }: Cluster,
   seed: Target,
-  { topic, dispatch, intent, subject, producerName = "danube-js" }: TopicSpec,
+  { topic, dispatch, intent, subject, register, producerName = "danube-js" }: TopicSpec,
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
@@ -132,9 +140,11 @@ async function requestCreation(
     schemaRef: subject === undefined ? undefined : { subject },
   };
   try {
-    await (intent
-      ? brokers.unary(seed, createTopic, { name, intent, schemaSubject: subject }, limits)
-      : brokers.unary(seed, createProducer, producer, limits));
+    if (intent) {
+      await brokers.unary(seed, createTopic, { name, intent, schemaSubject: subject }, limits);
+    } else {
+      await (register && name === topic ? register(seed) : brokers.unary(seed, createProducer, producer, limits));
+    }
   } catch (reason) {
     if (!hasCreatedTopic(reason) && !isConcurrentCreation(reason, name) && !isServedElsewhere(reason)) {
       throw reason;

@@ -14,6 +14,7 @@ import { CallFailure } from "../transport/call-failure.ts";
 import { type SubscriptionType, wireTypes } from "../wire/subscription-type.ts";
 import { isSubscriptionLoaded } from "./loaded-subscription.ts";
 import { runAlone } from "./run-alone.ts";
+import { findStoredType } from "./stored-type.ts";
 import { classifyConsumerError } from "./subscribe-errors.ts";
 
 const maxCloseRetries = 2;
@@ -21,7 +22,7 @@ const maxCloseRetries = 2;
 /** A subscription that a topic is to have. */
 export interface SubscriptionSpec {
   readonly name: string;
-  /** Default: `"shared"`. */
+  /** Default: the type that it had, or `"shared"`. */
   readonly type?: SubscriptionType | undefined;
   /** Where the subscription starts if it is new. Default: `"next"`. */
   readonly from?: "next" | "beginning" | undefined;
@@ -29,18 +30,21 @@ export interface SubscriptionSpec {
 
 /**
  * Creates a subscription in one existing topic or partition, unless it has it. Needs only `Consume`. Resolves with
- * `false` if the owner had it loaded, and with `true` if it has been created or loaded. Retries until `signal` aborts,
+ * `false` if it has been left alone, and with `true` if it has been created or loaded. Retries until `signal` aborts,
  * and rejects with `DanubeError`.
  *
  * Only Subscribe creates a subscription, so a temporary consumer subscribes and closes without opening a stream. It
  * has a name of its own, and therefore never shares its ID with another consumer. It stays away from a loaded
  * subscription, where it would own keys, use up a consumer limit or lock an exclusive consumer out.
+ *
+ * @param queryTimeoutMs Limits the admin queries for the type of a subscription that is specified without one.
  */
 export function ensureSubscription(
   cluster: Cluster,
   topic: string,
-  { name: subscription, type = "shared", from = "next" }: SubscriptionSpec,
+  { name: subscription, type, from = "next" }: SubscriptionSpec,
   signal: AbortSignal,
+  queryTimeoutMs: number = optionalTimeoutMs(),
 ): Promise<boolean> {
   const { brokers, attemptTimeoutMs: timeoutMs } = cluster;
   const consumerName = `danube-js-${randomUuid()}`;
@@ -64,11 +68,15 @@ export function ensureSubscription(
     }
   }
 
-  /**
-   * A consumer that cannot be closed stays for 30 s, and an exclusive subscription would reject every other one. A
-   * failover subscription delivers in the same way, and ignores a consumer without a stream.
-   */
-  async function chooseType(owner: Owner): Promise<WireType> {
+  /** Resolves with `undefined` if the subscription exists, and only one of its consumers can load it correctly. */
+  async function chooseType(owner: Owner): Promise<WireType | undefined> {
+    if (type === undefined) {
+      // After a restart or a move, the first consumer sets the type anew.
+      const stored = await findStoredType(cluster, owner, subscription, queryTimeoutMs, signal);
+      return stored === "unknown" ? undefined : (stored ?? WireType.Shared);
+    }
+    // A consumer that cannot be closed stays for 30 s, and an exclusive subscription would reject every other one. A
+    // failover subscription delivers in the same way, and ignores a consumer without a stream.
     const isExclusive = wireTypes[type] === WireType.Exclusive;
     return isExclusive && !(await close(owner, 0n)) ? WireType.Failover : wireTypes[type];
   }
@@ -90,7 +98,9 @@ export function ensureSubscription(
   async function create(owner: Owner): Promise<void> {
     subscriptionType ??= await chooseType(owner);
     signal.throwIfAborted();
-    await subscribeAndClose(owner, subscriptionType);
+    if (subscriptionType !== undefined) {
+      await subscribeAndClose(owner, subscriptionType);
+    }
   }
 
   async function call(owner: Owner): Promise<boolean> {
@@ -100,7 +110,7 @@ export function ensureSubscription(
     }
     while (subscriptionType !== undefined || !(await isSubscriptionLoaded(cluster, owner, subscription, signal))) {
       if (await runAlone(cluster, `${topic} ${subscription}`, signal, () => create(owner))) {
-        return true;
+        return subscriptionType !== undefined;
       }
     }
     return false;

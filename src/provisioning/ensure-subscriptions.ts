@@ -10,6 +10,8 @@ export interface SubscriptionsOptions {
   /** Whether the topic or partition `name` has just been created. Its subscriptions start at the earliest message. */
   isNew(name: string): boolean;
   readonly isKnown?: KnownSubscriptions | undefined;
+  /** See `ensureSubscription`. */
+  readonly queryTimeoutMs?: number;
   readonly signal: AbortSignal;
 }
 
@@ -21,15 +23,15 @@ export async function ensureSubscriptions(
   cluster: Cluster,
   names: readonly string[],
   subscriptions: readonly SubscriptionSpec[],
-  { isNew, isKnown, signal }: SubscriptionsOptions,
+  { isNew, isKnown, queryTimeoutMs, signal }: SubscriptionsOptions,
 ): Promise<boolean> {
   async function ensureAll(name: string): Promise<void> {
     const specs = isNew(name)
-      ? subscriptions.map((spec): SubscriptionSpec => ({ ...spec, from: "beginning" }))
+      ? subscriptions.map((spec): SubscriptionSpec => ({ ...spec, type: spec.type ?? "shared", from: "beginning" }))
       : subscriptions.filter((spec) => !isKnown?.(name, spec.name));
     const overLimit: SubscriptionSpec[] = [];
     const ensure = (spec: SubscriptionSpec, mayRetry: boolean) =>
-      ensureSubscription(cluster, name, spec, signal).catch((error: DanubeError) => {
+      ensureSubscription(cluster, name, spec, signal, queryTimeoutMs).catch((error: DanubeError) => {
         if (!mayRetry || error.code !== "CONSUMER_LIMIT") {
           throw explainRefusal(error, name, spec);
         }

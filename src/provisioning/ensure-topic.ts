@@ -5,6 +5,9 @@ import { createIfMissing, type TopicSpec } from "./create-topic.ts";
 import { ensureSubscriptions } from "./ensure-subscriptions.ts";
 import { runUnattended } from "./unattended.ts";
 
+/** With 1,000 concurrent creations, a cluster of three brokers leaves some topics unassigned. */
+const maxConcurrentCreations = 20;
+
 /**
  * Creates a topic that its caller has found missing, with its subscriptions. They start at the earliest message, even
  * if another client has created the topic meanwhile, so no message is lost to a race. Idempotent. Resolves with the
@@ -44,8 +47,10 @@ async function provision(
   isNew: (name: string) => boolean,
   signal: AbortSignal,
 ): Promise<number> {
+  const { topicCreations } = cluster;
+  const queue = `creation ${topicCreations.queued++ % maxConcurrentCreations}`;
   for (;;) {
-    const partitions = await createIfMissing(cluster, spec, signal);
+    const partitions = await topicCreations.lock(queue, signal, () => createIfMissing(cluster, spec, signal));
     const names = brokerTopicNames(spec.topic, partitions);
     if (await ensureSubscriptions(cluster, names, spec.subscriptions ?? [], { isNew, signal })) {
       return partitions;

@@ -61,9 +61,14 @@ export async function hasStoredCursor(query: RpcInvoker, topic: string, subscrip
 export async function isEstablished(query: RpcInvoker, topic: string, subscription: string): Promise<boolean> {
   return (
     (await query(getSubscriptionFailurePolicy, { topic, subscription })).subscriptionType !== 0 ||
-    ((await query(listSubscriptions, { name: topic })).subscriptions.includes(subscription) &&
-      hasStoredCursor(query, topic, subscription))
+    hasListedCursor(query, topic, subscription)
   );
+}
+
+/** Like {@link hasStoredCursor}, for a subscription that may not be listed. */
+export async function hasListedCursor(query: RpcInvoker, topic: string, subscription: string): Promise<boolean> {
+  const { subscriptions } = await query(listSubscriptions, { name: topic });
+  return subscriptions.includes(subscription) && hasStoredCursor(query, topic, subscription);
 }
 
 /** The broker's diagnosis of a subscription in one partition. */

@@ -17,6 +17,8 @@ export interface TopicCreations {
    * each other's subscription. A topic's creation holds it under the topic's name.
    */
   readonly lock: KeyedLock;
+  /** The number of creations that the client has queued; see provisioning/ensure-topic.ts. */
+  queued: number;
   /** Marks a key of `lock` as taken for the other requests of a Worker, until the returned function is called. */
   hold(key: string): () => void;
   isHeld(key: string): boolean;
@@ -101,6 +103,7 @@ export function createTopicCreations({ setups, holds }: CreationState): TopicCre
 
   return {
     lock: createKeyedLock(),
+    queued: 0,
     hold(key) {
       const endsAt = now() + maxHoldMs;
       setBounded(holds, key, endsAt, maxSetups);

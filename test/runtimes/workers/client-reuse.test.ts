@@ -125,12 +125,12 @@ describe.each([
     expect(await count(wire, () => runJob({ messages: ["cold"], keeps: "nothing" }))).toEqual({ dials: 1, turns: 4 });
   });
 
-  test("the first send to a new topic takes three more round trips to create it", async () => {
+  test("the first send to a new topic takes an extra round trip to query partitions", async () => {
     const broker = await cluster({ brokers: 1, mode: "standalone" });
     const { wire, options } = await tapBroker(broker);
     expect(await count(wire, () => createJobRunner([], options)({ messages: ["cold"] }))).toEqual({
       dials: 1,
-      turns: 7,
+      turns: 5,
     });
   });
 

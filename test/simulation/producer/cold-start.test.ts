@@ -64,3 +64,14 @@ scenario("a failed layout query is repeated", async (sim) => {
   await coldStart();
   expect([0, 1, 2].flatMap((i) => cluster.messages(`${topic}-part-${i}`))).toHaveLength(1);
 });
+
+scenario.each([
+  { dispatch: undefined, roundTrips: 6 },
+  { dispatch: "reliable", roundTrips: 5 },
+] as const)("a producer that creates its topic registers with that call: %j", async (sim, { dispatch, roundTrips }) => {
+  await setUp(sim, { brokers: 1, mode: "standalone" });
+  const client = sim.spawn({ rttMs }).connect();
+  const startedAt = sim.now();
+  await (await client.createProducer({ topic, dispatch, subscriptions: dispatch && [] })).send("feedback");
+  expect(Math.round((sim.now() - startedAt) / rttMs)).toBe(roundTrips);
+});

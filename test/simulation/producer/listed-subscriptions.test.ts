@@ -139,3 +139,60 @@ scenario.slow("the last of 300 subscriptions receives every message at once", as
   const { handled } = await last.run(() => {}, { forMs: 200 });
   expect(handled).toBe(messages.length);
 });
+
+describe("an entry without a type, after its topic has moved", () => {
+  const untyped = { topic, subscriptions: [{ name: "mail" }] };
+
+  async function moved(sim: Simulation, type: SubscriptionType) {
+    const fixture = await setUp(sim, { brokers: 3 });
+    const { admin, danube } = fixture;
+    const mail = await danube.subscribe({ topic, subscription: "mail", type, create: { dispatch: "reliable" } });
+    await (await danube.createProducer({ topic })).send("handled");
+    await mail.run(() => {}, { limit: 1 });
+    await danube.close();
+    await sim.sleep(10_000);
+    await admin.topics.unload(topic);
+    await sim.sleep(5_000);
+    return fixture;
+  }
+
+  scenario("leaves an exclusive subscription exclusive", async (sim) => {
+    await moved(sim, "exclusive");
+    await sim.spawn().connect().createProducer(untyped);
+    const subscribe = (name: string) =>
+      sim.spawn().connect().subscribe({ topic, subscription: "mail", type: "exclusive", name });
+    await subscribe("one");
+    await expect(subscribe("two")).rejects.toMatchObject({ code: "EXCLUSIVE_CONSUMER" });
+  });
+
+  scenario("loads a key-shared subscription with its type", async (sim) => {
+    const { cluster } = await moved(sim, "key-shared");
+    const before = cluster.calls("Subscribe");
+    const { send } = await sim.spawn().connect().createProducer(untyped);
+    expect(cluster.calls("Subscribe") - before).toBe(1);
+    const received: string[] = [];
+    const mail = { topic, subscription: "mail", type: "key-shared" } as const;
+    const consumers = await Promise.all(
+      ["one", "two"].map((name) =>
+        sim
+          .spawn()
+          .connect()
+          .subscribe({ ...mail, name }),
+      ),
+    );
+    const runs = consumers.map((consumer, i) => consumer.run(() => void received.push(`${i}`), { forMs: 5_000 }));
+    await sim.sleep(1_000);
+    await Promise.all(messages.map((text) => send(text, { key: "ada" })));
+    await Promise.all(runs);
+    expect([received.length, new Set(received).size]).toEqual([messages.length, 1]);
+  });
+
+  scenario.each([{ code: 7, message: "denied" }, { delayMs: 60_000 }])("needs no admin API: %j", async (sim, fault) => {
+    const { cluster } = await moved(sim, "shared");
+    cluster.fault({ rpc: "GetSubscriptionFailurePolicy", ...fault });
+    const danube = sim.spawn().connect();
+    const { send } = await danube.createProducer({ ...untyped, createTimeoutMs: 2_000 });
+    await send("a");
+    expect([await retained(sim), warningsOf(danube)]).toEqual([["a"], []]);
+  });
+});

@@ -128,3 +128,25 @@ scenario.each([
   await expect(danube.createProducer(options)).rejects.toMatchObject({ code: "TOPIC_CONFLICT" });
   expect(cluster.topics()).toHaveLength(2);
 });
+
+scenario("a creation with an intent waits for the last partition, which fixes the count", async (sim) => {
+  const { cluster, danube } = await setUp(sim);
+  cluster.fault({ rpc: "CreateTopic", delayMs: 3_000, times: 1 });
+  const options = { topic, partitions: 3, create: { intent: "task_queue" } } as const;
+  const first = danube.createProducer(options);
+  await sim.sleep(500);
+  const producers = await Promise.all([first, sim.spawn().connect().createProducer(options)]);
+  expect(producers.map(({ partitions }) => partitions)).toEqual([3, 3]);
+});
+
+scenario("the consumers of a client create 20 topics at a time", async (sim) => {
+  const { cluster, danube } = await setUp(sim, { brokers: 3 });
+  cluster.fault({ rpc: "CreateProducer", delayMs: 1_000, times: Number.POSITIVE_INFINITY });
+  const subscribing = Array.from({ length: 50 }, (_, i) =>
+    danube.subscribe({ topic: `/default/t${i}-orders`, subscription: "billing", create: { dispatch: "reliable" } }),
+  );
+  await sim.sleep(1_500);
+  expect(cluster.topics()).toHaveLength(20);
+  await Promise.all(subscribing);
+  expect(cluster.topics()).toHaveLength(50);
+});

@@ -17,6 +17,7 @@ function inMemory(send: () => void) {
     service(Discovery, {
       topicLookup: () =>
         create(TopicLookupResponseSchema, { responseType: LookupType.Connect, connectUrl: "http://a:1" }),
+      topicPartitions: ({ topic }) => ({ partitions: [topic] }),
     });
     service(ProducerService, {
       createProducer: ({ producerName }) => ({ producerId: 1n, producerName }),
