@@ -27,14 +27,16 @@ export interface StreamContention {
   readonly ageMs: number;
   /** Number of consecutive streams lost shortly after opening, including this one. */
   readonly losses: number;
-  /** Whether the broker responds, and still knows the consumer. */
-  isKnown(): Promise<boolean>;
+  /** Whether the broker still knows the consumer, or `undefined` if it does not respond. */
+  isKnown(): Promise<boolean | undefined>;
   /**
    * Opens the stream, or resolves with `undefined` on failure. If another consumer is active, that consumer reclaims
    * the stream immediately, without interrupting its handlers.
    */
   takeStream(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
-  /** Gives up messages that have arrived on a stream from `takeStream`. */
+  /** Like `takeStream`, but first replaces the consumer with a new one on the same broker. */
+  rejoin(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
+  /** Gives up messages that have arrived on a stream from `takeStream` or `rejoin`. */
   discard(messages: readonly DeliveredMessage[]): void;
   /** Yields to another consumer that is active. */
   concede(): void;
@@ -58,7 +60,7 @@ const withJitter = (ms: number) => ms * (0.5 + Math.random());
 /**
  * Why a session should reopen its stream:
  *
- * - `"vacant"`: the owner has kept reporting that no consumer is connected.
+ * - `"vacant"`: the owner has kept reporting that no consumer is connected, or none has answered a probe.
  * - `"unknown"`: the broker does not respond, or no longer knows the consumer.
  * - `"uncertain"`: another consumer may still be active.
  */
@@ -74,8 +76,7 @@ export async function standBy(driver: Driver, contention: StreamContention): Pro
   if (response !== undefined) {
     return waitWhileConnected(contention, () => isConnected().catch(() => undefined));
   }
-  await standByWithProbes(driver, contention);
-  return "uncertain";
+  return (await standByWithProbes(driver, contention)) ? "vacant" : "uncertain";
 }
 
 /** Waits on standby while the broker reports an open stream. */
@@ -142,16 +143,18 @@ const longJobProbeIntervalMs = 300_000;
 
 /**
  * Standby logic for clients that lack the ManageTopic permission. Such clients can only query whether the consumer
- * exists.
+ * exists. Resolves with `true` if no consumer has answered a probe.
  */
-async function standByWithProbes(driver: Driver, contention: StreamContention): Promise<void> {
-  const { consumer, isStandby, mayBeTaken, ageMs, losses, isKnown, concede, takeStream, signal } = contention;
+async function standByWithProbes(driver: Driver, contention: StreamContention): Promise<boolean> {
+  const { consumer, isStandby, mayBeTaken, ageMs, losses, isKnown, concede, takeStream, rejoin, signal } = contention;
   if (!isStandby) {
     if (losses <= (ageMs < newConsumerAgeMs ? maxReclaimsWhenNew : maxReclaims)) {
-      return sleep(ageMs < newConsumerAgeMs || losses < maxReclaims ? 0 : withJitter(finalReclaimDelayMs), signal);
+      await sleep(ageMs < newConsumerAgeMs || losses < maxReclaims ? 0 : withJitter(finalReclaimDelayMs), signal);
+      return false;
     }
     if (!mayBeTaken) {
-      return sleep(reclaimTimeoutMs, signal);
+      await sleep(reclaimTimeoutMs, signal);
+      return false;
     }
     concede();
   }
@@ -159,22 +162,30 @@ async function standByWithProbes(driver: Driver, contention: StreamContention): 
   let nextProbeAt = now() + withJitter(firstProbeDelayMs);
   let probedMessage: DeliveredMessage | undefined;
   const takeoverAfterMs = takeoverDelayMs + takeoverJitterMs * Math.random();
-  // If the broker still does not know the consumer after `takeoverAfterMs`, the active consumer has closed it, or has
-  // followed the topic to another broker.
-  for (let unknownMs = 0; unknownMs < takeoverAfterMs && !signal.aborted;) {
+  let unknownMs = 0;
+  let hasCheckFailed = false;
+  while (!signal.aborted) {
     await sleep(pollMs, signal);
-    unknownMs = (await isKnown()) ? 0 : unknownMs + pollMs;
-    if (unknownMs > 0 || now() < nextProbeAt) {
+    const response = await isKnown();
+    unknownMs = response ? 0 : unknownMs + pollMs;
+    hasCheckFailed = !response && (hasCheckFailed || response === undefined);
+    // The active consumer has closed their common ID, unless the broker has restarted or given up the topic. In those
+    // cases, the active consumer may need longer than a probe to return.
+    const isGone = unknownMs >= takeoverAfterMs;
+    if (isGone && hasCheckFailed) {
+      break;
+    }
+    if (!isGone && (!response || now() < nextProbeAt)) {
       continue;
     }
     nextProbeAt = now() + withJitter(probeIntervalMs);
-    const longJob = now() - lastProbeAt < longJobProbeIntervalMs && probedMessage;
+    const longJob = !isGone && now() - lastProbeAt < longJobProbeIntervalMs && probedMessage;
     if (longJob && (await driver.extend(consumer.owner, longJob, 0, { signal }).catch(() => {})) === "extended") {
       continue;
     }
     const received: DeliveredMessage[] = [];
     const streamEnded = new AbortController();
-    const probeStream = await takeStream({
+    const probeStream = await (isGone ? rejoin : takeStream)({
       onMessage: (message) => received.push(message),
       onEnd: () => streamEnded.abort(),
     });
@@ -182,15 +193,20 @@ async function standByWithProbes(driver: Driver, contention: StreamContention): 
       await waitFor(untilAborted(streamEnded.signal, signal), probeTimeoutMs);
       contention.discard(received);
       if (!probeStream.result) {
-        return probeStream.end({ kind: "ended" });
+        probeStream.end({ kind: "ended" });
+        return true;
       }
       if (probeStream.result.kind === "ended") {
         contention.onOtherConsumer();
       }
+    } else if (isGone) {
+      break;
     }
+    unknownMs = 0;
     lastProbeAt = now();
     probedMessage = received[0];
   }
+  return false;
 }
 
 /** The time a newer consumer needs to reclaim its stream. */

@@ -79,6 +79,50 @@ describe("without the ManageTopic permission", () => {
     },
   );
 
+  scenario.each([0, 3_000, 20_000])(
+    "a standby that has waited for %i ms takes over within 10 s after the active consumer closes",
+    async (sim, waitedMs) => {
+      const { cluster, standby, active } = await start(sim, false);
+      await sim.sleep(waitedMs);
+      await active.orders.close();
+      await cluster.publish(topic, "after");
+      await sim.until(() => standby.started.length > 0, 10_000);
+      expect(standby.app.warnings()).toEqual([]);
+    },
+  );
+
+  scenario.each([0, 2_000, 6_000])(
+    "a standby yields to a replica that starts %i ms after the active consumer has closed",
+    async (sim, pauseMs) => {
+      const { cluster, standby, active } = await start(sim, false);
+      await sim.sleep(20_000);
+      await active.orders.close();
+      await cluster.publish(topic, "during");
+      await sim.sleep(pauseMs);
+      const restarted = await startReplica(sim, 10);
+      const subscribes = cluster.calls("Subscribe");
+      await sim.sleep(30_000);
+      await cluster.publish(topic, "after");
+      await sim.until(() => restarted.started.length === 2, 1_000);
+      expect(standby.started).toEqual([]);
+      expect(cluster.calls("Subscribe") - subscribes).toBeLessThanOrEqual(1);
+    },
+  );
+
+  scenario("a standby waits longer for the active consumer after the broker has restarted", async (sim) => {
+    const { cluster, standby, active } = await start(sim, false);
+    await sim.sleep(20_000);
+    await cluster.kill(0);
+    await sim.sleep(1_000);
+    const endHang = active.app.link.hang();
+    await cluster.restart(0);
+    await cluster.publish(topic, "after");
+    await sim.sleep(8_500);
+    endHang();
+    await sim.until(() => active.started.length > 0, 30_000);
+    expect(standby.started).toEqual([]);
+  });
+
   scenario.slow.each([20_000, 100_000, 300_000])(
     "a standby takes over within six minutes from a handler that has run for %i ms",
     async (sim, handlerMs) => {
