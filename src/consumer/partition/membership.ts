@@ -2,6 +2,7 @@ import type { Owner } from "../../cluster/routing/ownership.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { randomUuid } from "../../lib/random-uuid.ts";
 import { waitFor, withTimeLimit } from "../../lib/timeout.ts";
+import { classifyConsumerError } from "../../provisioning/subscribe-errors.ts";
 import type { ConsumerRef, ConsumerStream, ConsumerStreamListener } from "./consumer-stream.ts";
 import type { SessionView } from "./interfaces.ts";
 
@@ -23,6 +24,8 @@ export class Membership {
   #name: string;
   /** The latest attempt to join, including its cleanup after an abort. */
   #joining: Promise<unknown> | undefined;
+  /** The consumer that has released its keys, until the session has a new one. */
+  #released: ConsumerRef | undefined;
 
   constructor(session: SessionView) {
     this.#session = session;
@@ -34,10 +37,12 @@ export class Membership {
     const { driver } = this.#session;
     const joining = this.#withLock(signal, async () => {
       signal.throwIfAborted();
-      const consumer = await driver.subscribe(owner, this.#name, signal);
+      const consumer = await this.#subscribe(owner, signal);
       try {
         signal.throwIfAborted();
-        return await driver.receive(consumer, listener, signal);
+        const stream = await driver.receive(consumer, listener, signal);
+        void this.#removeReleased();
+        return stream;
       } catch (reason) {
         if (signal.aborted && !this.#session.isStandby) {
           await withTimeLimit(closeTimeoutMs, (limit) => this.#remove(consumer, limit));
@@ -55,12 +60,13 @@ export class Membership {
   }
 
   /**
-   * Gives the keys and messages of a key-shared consumer to the others. If the call fails, the broker does so after 3 s,
-   * but only if the consumer stays away. The session therefore returns under a new name.
+   * Lets the broker give the keys and messages of a disconnected key-shared consumer to the others, which it does after
+   * 3 s. CloseConsumer would be faster, but if the others have filters, a short pause would then lose messages. The
+   * session returns under a new name, because the broker does not redeliver a consumer's own messages to it.
    */
   releaseKeys(consumer: ConsumerRef): void {
     this.#name = this.#chooseName();
-    void withTimeLimit(closeTimeoutMs, (limit) => this.#remove(consumer, limit));
+    this.#released = consumer;
   }
 
   /** Ends the session's stream, and removes its consumer unless another replica may be using it. Never rejects. */
@@ -72,6 +78,31 @@ export class Membership {
     }
     stream?.end({ kind: "ended" });
     await joining;
+  }
+
+  async #subscribe(owner: Owner, signal: AbortSignal): Promise<ConsumerRef> {
+    const { driver, options } = this.#session;
+    try {
+      return await driver.subscribe(owner, this.#name, signal);
+    } catch (reason) {
+      // The released consumer still counts towards the broker's limits.
+      if (
+        this.#released &&
+        classifyConsumerError("Subscribe", reason, options.topicName).error.code === "CONSUMER_LIMIT"
+      ) {
+        await this.#removeReleased();
+        return this.#subscribe(owner, signal);
+      }
+      throw reason;
+    }
+  }
+
+  async #removeReleased(): Promise<void> {
+    const consumer = this.#released;
+    this.#released = undefined;
+    if (consumer) {
+      await withTimeLimit(closeTimeoutMs, (limit) => this.#remove(consumer, limit));
+    }
   }
 
   /** Gives an aborted attempt the time to remove its consumer. */

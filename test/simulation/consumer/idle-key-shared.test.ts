@@ -43,14 +43,11 @@ scenario("key-shared-redelivers-late: a replica gets the messages of one that ha
 });
 
 scenario.each([
-  ["allows", false, 1_000],
-  ["refuses", true, 4_500],
-])("stop() hands the keys to a replica if a proxy %s CloseConsumer", async (sim, _, isRefused, withinMs) => {
+  ["after 3 s", false, 4_500],
+  ["at once when close() follows", true, 500],
+])("stop() hands the keys to a replica %s", async (sim, _, isClosed, withinMs) => {
   const { cluster, app, danube } = await setUp(sim, { faults: "0.23" });
   await cluster.createTopic(topic);
-  if (isRefused) {
-    cluster.fault({ rpc: "CloseConsumer", ...denied });
-  }
   const stopped = await danube.subscribe(ticker);
   const other = await sim.spawn().connect().subscribe(ticker);
   void other.run(() => {});
@@ -58,8 +55,31 @@ scenario.each([
   for (const key of numberedTexts(8)) {
     await cluster.publish(topic, "price", { key });
   }
+  if (isClosed) {
+    await sim.sleep(500);
+    await stopped.close();
+  }
   await sim.until(() => other.status().handled === 8, withinMs);
   expect([stopped.status().received > 0, app.warnings()]).toEqual([true, []]);
+});
+
+scenario.each([
+  ["beside a replica with a filter", ["coffee"], undefined],
+  ["although the subscription is at its consumer limit", undefined, 1],
+])("a consumer gets its messages back at once after a short pause, %s", async (sim, _, keys, limit) => {
+  const { cluster, danube } = await setUp(sim, { faults: "0.23", maxConsumersPerSubscription: limit });
+  await cluster.createTopic(topic);
+  const { run, stop } = await danube.subscribe(ticker);
+  if (keys) {
+    const replica = sim.spawn().connect();
+    await replica.subscribe({ ...ticker, keys });
+  }
+  for (const key of numberedTexts(5)) {
+    await cluster.publish(topic, "price", { key });
+  }
+  await run(() => stop());
+  await sim.sleep(1_500);
+  expect(await run(() => {}, { forMs: 500 })).toMatchObject({ handled: 4 });
 });
 
 scenario("a consumer that resumes gets its released messages back although it cannot be removed", async (sim) => {
