@@ -8,7 +8,8 @@ import { stored } from "../support/stored.ts";
 type StoredCache = { brokers: string[]; producers: ProducerOptions[]; entries: Record<string, string> };
 const unmarked = stored<StoredCache>("cache/producers.json");
 const marked = stored<StoredCache>("cache/lost-producers.json");
-/** These entries do not say that their brokers are supported. */
+const checked = stored<StoredCache>("cache/checked-producers.json");
+/** The other entries do not say that their brokers are supported. */
 const brokerChecks = ["CloseConsumer", "HealthCheck"];
 
 /** Creates a producer from its stored entry, and checks that this takes only the check of its brokers. */
@@ -64,4 +65,14 @@ test("sends with the stored producer of a partition that is not marked as lost",
   const { producer, calls, storedSend } = await resume(marked, options);
   await producer.send("hello");
   expect(calls[0]).toMatchObject(storedSend(1));
+});
+
+test.each(checked.producers)("creates a producer of $topic from its checked entry without a call", async (options) => {
+  const { producer, calls, storedSend } = await resume(
+    checked,
+    { ...options, route: () => (options.partitions ? 1 : 0) },
+    [],
+  );
+  const { partition = 0 } = await producer.send("hello");
+  expect(calls[0]).toMatchObject(storedSend(partition));
 });

@@ -75,3 +75,12 @@ scenario.each([
   await (await client.createProducer({ topic, dispatch, subscriptions: dispatch && [] })).send("feedback");
   expect(Math.round((sim.now() - startedAt) / rttMs)).toBe(roundTrips);
 });
+
+scenario("a producer for each request reuses the owners of its partitions", async (sim) => {
+  const { cluster, danube } = await setUp(sim, { brokers: 1, mode: "standalone" });
+  const options = { topic, partitions: 8, dispatch: "reliable" } as const;
+  await danube.createProducer(options);
+  const before = cluster.calls("TopicLookup");
+  await danube.createProducer(options);
+  expect(cluster.calls("TopicLookup")).toBe(before);
+});

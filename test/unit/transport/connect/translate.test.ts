@@ -2,6 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError, createRouterTransport } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
 import {
+  ConsumerService,
   Discovery,
   TopicLookupResponse_LookupType as LookupType,
   ProducerService,
@@ -17,8 +18,8 @@ function inMemory(send: () => void) {
     service(Discovery, {
       topicLookup: () =>
         create(TopicLookupResponseSchema, { responseType: LookupType.Connect, connectUrl: "http://a:1" }),
-      topicPartitions: ({ topic }) => ({ partitions: [topic] }),
     });
+    service(ConsumerService, { closeConsumer: () => ({}) });
     service(ProducerService, {
       createProducer: ({ producerName }) => ({ producerId: 1n, producerName }),
       sendMessage: ({ requestId }) => {
