@@ -3,6 +3,7 @@ import { unlessAborted } from "../../lib/abort.ts";
 import { randomUuid } from "../../lib/random-uuid.ts";
 import { waitFor, withTimeLimit } from "../../lib/timeout.ts";
 import { classifyConsumerError } from "../../provisioning/subscribe-errors.ts";
+import { CallFailure } from "../../transport/call-failure.ts";
 import type { ConsumerRef, ConsumerStream, ConsumerStreamListener } from "./consumer-stream.ts";
 import type { SessionView } from "./interfaces.ts";
 
@@ -24,8 +25,8 @@ export class Membership {
   #name: string;
   /** The latest attempt to join, including its cleanup after an abort. */
   #joining: Promise<unknown> | undefined;
-  /** The consumer that has released its keys, until the session has a new one. */
-  #released: ConsumerRef | undefined;
+  /** The consumers that have released their keys, until the session has a new one. */
+  readonly #released: ConsumerRef[] = [];
 
   constructor(session: SessionView) {
     this.#session = session;
@@ -34,13 +35,12 @@ export class Membership {
 
   /** Subscribes at `owner`, and opens the stream. */
   join(owner: Owner, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream> {
-    const { driver } = this.#session;
     const joining = this.#withLock(signal, async () => {
       signal.throwIfAborted();
       const consumer = await this.#subscribe(owner, signal);
       try {
         signal.throwIfAborted();
-        const stream = await driver.receive(consumer, listener, signal);
+        const stream = await this.#receive(consumer, listener, signal);
         void this.#removeReleased();
         return stream;
       } catch (reason) {
@@ -56,7 +56,7 @@ export class Membership {
 
   /** Opens another stream for an existing consumer. */
   reopen(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream> {
-    return this.#withLock(signal, () => this.#session.driver.receive(consumer, listener, signal));
+    return this.#withLock(signal, () => this.#receive(consumer, listener, signal));
   }
 
   /**
@@ -66,7 +66,7 @@ export class Membership {
    */
   releaseKeys(consumer: ConsumerRef): void {
     this.#name = this.#chooseName();
-    this.#released = consumer;
+    this.#released.push(consumer);
   }
 
   /** Ends the session's stream, and removes its consumer unless another replica may be using it. Never rejects. */
@@ -87,7 +87,7 @@ export class Membership {
     } catch (reason) {
       // The released consumer still counts towards the broker's limits.
       if (
-        this.#released &&
+        this.#released.length > 0 &&
         classifyConsumerError("Subscribe", reason, options.topicName).error.code === "CONSUMER_LIMIT"
       ) {
         await this.#removeReleased();
@@ -97,12 +97,27 @@ export class Membership {
     }
   }
 
-  async #removeReleased(): Promise<void> {
-    const consumer = this.#released;
-    this.#released = undefined;
-    if (consumer) {
-      await withTimeLimit(closeTimeoutMs, (limit) => this.#remove(consumer, limit));
+  async #receive(
+    consumer: ConsumerRef,
+    listener: ConsumerStreamListener,
+    signal: AbortSignal,
+  ): Promise<ConsumerStream> {
+    const { driver, options } = this.#session;
+    try {
+      return await driver.receive(consumer, listener, signal);
+    } catch (reason) {
+      // A blocked broker writes to a stream before it responds. It would not repeat those messages for this consumer
+      // until their acknowledgement timeout.
+      if (options.type === "key-shared" && reason instanceof CallFailure && reason.kind === "deadline") {
+        this.releaseKeys(consumer);
+      }
+      throw reason;
     }
+  }
+
+  async #removeReleased(): Promise<void> {
+    const remove = (consumer: ConsumerRef) => withTimeLimit(closeTimeoutMs, (limit) => this.#remove(consumer, limit));
+    await Promise.all(this.#released.splice(0).map(remove));
   }
 
   /** Gives an aborted attempt the time to remove its consumer. */

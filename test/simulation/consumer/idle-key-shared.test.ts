@@ -1,3 +1,4 @@
+import type { Interceptor } from "@connectrpc/connect";
 import { expect } from "vitest";
 import { numberedTexts } from "../../support/collect.ts";
 import { denied, setUp } from "../fixture.ts";
@@ -118,4 +119,25 @@ scenario.each(["stop", "close"])("a filtered consumer's messages are not skipped
     await sim.sleep(60_000);
   }
   expect(await prices.run(() => {}, { forMs: 10_000 })).toMatchObject({ handled: 2 });
+});
+
+scenario("messages that went to a stream whose opening timed out are redelivered at once", async (sim) => {
+  const { cluster, app } = await setUp(sim, { faults: "0.23" });
+  await cluster.createTopic(topic);
+  let streams = 0;
+  const withholdSecondStream: Interceptor = (next) => async (request) => {
+    const response = await next(request);
+    return response.stream && ++streams === 2 ? new Promise(() => {}) : response;
+  };
+  const { run, status } = await app.connect({ interceptors: [withholdSecondStream] }).subscribe(ticker);
+  void run(() => {});
+  await sim.until(() => cluster.calls("ReceiveMessages") === 2, 6_000);
+  await sim.sleep(100);
+  for (const key of numberedTexts(4)) {
+    await cluster.publish(topic, "price", { key });
+  }
+  await sim.sleep(5_000);
+  expect(status().handled).toBe(0);
+  await sim.until(() => status().handled === 4, 7_000);
+  expect(app.warnings()).toEqual([]);
 });
