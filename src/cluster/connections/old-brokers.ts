@@ -47,9 +47,10 @@ export function rejectingOldBrokers(brokers: BrokerClient, checked: CheckedBroke
     const key = targetKey(target);
     const startedAt = now();
     const interest = new AbortController();
+    // The query goes first. If a connection fails, Deno's `fetch` tells only the first request why.
+    const response = brokers.unary(target, rpc, request, options);
     const pending = shareCheck(key, (signal) => check(target, options.timeoutMs, signal), interest.signal);
     const verdict = pending.catch((): Verdict => "unknown");
-    const response = brokers.unary(target, rpc, request, options);
     try {
       // After any other failure, the address may not be a broker's client port, and nothing is published anyway.
       await response.catch((reason) => {
