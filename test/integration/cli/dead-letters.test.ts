@@ -72,7 +72,9 @@ test.each([true, false])(
     await send("order", { attributes });
     await admin.topics.unload(deadLetter);
     if (!hasAdmin) {
-      broker.fault({ rpc: "ListSubscriptions", ...denied, times: 100 });
+      for (const rpc of ["ListSubscriptions", "GetSubscriptionFailurePolicy"] as const) {
+        broker.fault({ rpc, ...denied, times: 100 });
+      }
       expect((await replayOn(broker, deadLetter)).code).toBe(1);
     }
     expect(await replayOn(broker, deadLetter, ...(hasAdmin ? [] : ["--skip-topic-check"]))).toEqual({
