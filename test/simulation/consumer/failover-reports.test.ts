@@ -89,6 +89,18 @@ describe.each([false, true])("proxy: %s", (proxy) => {
   });
 });
 
+scenario("a lost log is reported although its owner has ended the stream, as in a handover", async (sim) => {
+  const { cluster, reports } = await start(sim, { faults: losesLog });
+  const allowLookups = cluster.fault({ rpc: "TopicLookup", code: 14, times: 1e9 });
+  cluster.suspend(1);
+  await sim.sleep(6_000);
+  cluster.resume(1);
+  await sim.sleep(3_000);
+  allowLookups();
+  await sim.sleep(5_000);
+  expect(reports()).toMatchObject([{ code: "BACKLOG_SUSPECT" }]);
+});
+
 describe.each(["shared", "exclusive", "failover", "key-shared"] as const)(
   "without ManageTopic, a %s consumer",
   (type) => {
