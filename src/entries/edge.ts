@@ -21,7 +21,6 @@ export * from "./public.ts";
  * The following features require `@danube-messaging/client/edge/full`:
  *
  * - `subscribe`, `createRequester`, `cancel`, `health` and `schemas`. These fail with `UNSUPPORTED`.
- * - The `subscriptions` option of `createProducer`. This also fails with `UNSUPPORTED`.
  * - Telemetry, interceptors, custom transports and `transport: "fetch"`.
  *
  * @throws `TypeError` if the options are invalid or unsupported.

@@ -20,7 +20,6 @@ export * from "./public.ts";
  * The following features require `@danube-messaging/client/web/full`:
  *
  * - `subscribe`, `createRequester`, `cancel`, `health` and `schemas`. These fail with `UNSUPPORTED`.
- * - The `subscriptions` option of `createProducer`. This also fails with `UNSUPPORTED`.
  * - Telemetry, interceptors and custom transports.
  *
  * @throws `TypeError` if the options are invalid or unsupported.
