@@ -91,7 +91,7 @@ describe.each([false, true])("proxy: %s", (proxy) => {
 
 scenario("a lost log is reported although its owner has ended the stream, as in a handover", async (sim) => {
   const { cluster, reports } = await start(sim, { faults: losesLog });
-  const allowLookups = cluster.fault({ rpc: "TopicLookup", code: 14, times: 1e9 });
+  const allowLookups = cluster.fault({ rpc: "TopicLookup", code: 5, times: 1e9 });
   cluster.suspend(1);
   await sim.sleep(6_000);
   cluster.resume(1);
