@@ -135,7 +135,8 @@ for (const [name, recipe] of Object.entries(recipes)) {
     const producers = broker.calls("CreateProducer") - producersBefore;
     await expectReadmeToWork(broker);
 
-    expect(producers).toBe(1);
+    // One call creates the topic, and one registers the producer that both messages share.
+    expect(producers).toBe(2);
     await broker.expectNothingLost();
     expect(broker.messages(topic).map(({ payload }) => [...payload])).toEqual(bodies);
     // The recipes share their topic, so all must create it with this layout.

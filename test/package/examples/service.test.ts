@@ -9,7 +9,7 @@ import { connectAdmin } from "@danube-messaging/client/admin";
 import { avro } from "@danube-messaging/client/avro";
 import { type BrokerOptions, startBroker } from "@danube-messaging/client/testing";
 import { expect, onTestFinished, test } from "vitest";
-import { type Runtime, runtimes } from "../../../scripts/runtimes.ts";
+import { executableOf, type Runtime, runtimes } from "../../../scripts/runtimes.ts";
 import { startProgram, supervised } from "../../support/example-project.ts";
 import { freePort } from "../../support/external-programs.ts";
 
@@ -33,7 +33,7 @@ async function setUp(runtime: Runtime, options: BrokerOptions = {}) {
   async function start(name: string, firstOutput: "stdout" | "stderr" = "stdout") {
     const port = await freePort();
     const args = [...(runtime === "deno" ? ["run", "-A"] : []), join(folder, `${name}.ts`)];
-    const child = spawn(`node_modules/.bin/${runtime}`, args, { env: { ...process.env, ...env, PORT: String(port) } });
+    const child = spawn(executableOf(runtime), args, { env: { ...process.env, ...env, PORT: String(port) } });
     onTestFinished(() => void child.kill("SIGKILL"));
     let stderr = "";
     child.stderr.on("data", (text) => (stderr += text));

@@ -3,11 +3,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
-import { resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startBroker } from "@danube-messaging/client/testing";
 import { type TestContext, test } from "vitest";
+import { executableOf } from "../../../scripts/runtimes.ts";
 import { codeWith, docsBroker } from "../../support/doc-blocks.ts";
 import { installRuntime } from "../versions/install.ts";
 
@@ -19,7 +19,7 @@ const options = { concurrent: true, timeout: 60_000 };
 async function startRecipe(
   runtime: (typeof runtimes)[number],
   onTestFinished: TestContext["onTestFinished"],
-  executable = resolve("node_modules/.bin", runtime),
+  executable = executableOf(runtime),
 ) {
   const broker = await startBroker();
   onTestFinished(() => broker[Symbol.asyncDispose]());

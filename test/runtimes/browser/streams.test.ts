@@ -38,8 +38,8 @@ test("a message that is published right after subscribe arrives, although the st
   expect(await subscribe()).toBe(undefined);
   await broker.publish(topic, "first");
   expect(await next()).toBe("first");
-  // One call checks the permission, and one is the stream. Only Firefox repeats them.
-  expect(broker.calls(rpc)).toBe(browserName === "Firefox" ? 4 : 2);
+  // Only Firefox needs a second call, to find out that the stream is open.
+  expect(broker.calls(rpc)).toBe(browserName === "Firefox" ? 2 : 1);
 });
 
 test.for([0, 1_000])("a stream that is refused after %i ms fails the subscription", async (delayMs) => {
