@@ -258,7 +258,7 @@ describe("tokens", () => {
     expect(tokenCalls).toBe(2);
     const tokensOf = (rpc: string) =>
       seed.calls.filter((call) => call.rpc === rpc).map(({ header }) => header.authorization);
-    const tokens = ["Bearer token-1", "Bearer token-2", "token-2"];
+    const tokens = ["Bearer token-1", "Bearer token-2"];
     expect(tokensOf("TopicLookup")).toEqual(tokens);
     // The concurrent call is aborted when the lookup fails.
     expect(tokensOf("TopicPartitions").length).toBeLessThanOrEqual(tokens.length);
