@@ -71,7 +71,7 @@ export function ensureSubscription(
   /** Resolves with `undefined` if the subscription exists, and only one of its consumers can load it correctly. */
   async function chooseType(owner: Owner): Promise<WireType | undefined> {
     if (type === undefined) {
-      // After a restart or a move, the first consumer sets the type anew.
+      // After a restart or a move, the first consumer sets the type again.
       const stored = await findStoredType(cluster, owner, subscription, queryTimeoutMs, signal);
       return stored === "unknown" ? undefined : (stored ?? WireType.Shared);
     }

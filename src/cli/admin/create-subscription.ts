@@ -22,7 +22,7 @@ export async function createSubscription(
   const { cluster, closing } = currentScope();
 
   async function createIn(name: string, signal: AbortSignal): Promise<boolean> {
-    // After a restart or a move, the first consumer sets the type anew, so an existing subscription must get none.
+    // After a restart or a move, the first consumer sets the type again, so an existing subscription must get none.
     return !(await isEstablished(name, subscription.name)) && ensureSubscription(cluster, name, subscription, signal);
   }
 
