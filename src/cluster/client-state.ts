@@ -17,6 +17,7 @@ export interface ClientState {
   readonly lastResponses: LastResponses;
   readonly checkedBrokers: CheckedBrokers;
   readonly currentRegistries: Set<string>;
+  readonly refusedAdminCalls: Map<string, true>;
   readonly seeds: Seeds;
   readonly addressing: AddressResolver;
   readonly tokenState: TokenState;
@@ -32,6 +33,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     lastResponses,
     checkedBrokers: new Map(),
     currentRegistries: new Set(),
+    refusedAdminCalls: new Map(),
     seeds: createSeeds(seeds, lastResponses),
     addressing: createAddressResolver(options),
     tokenState: { cached: undefined, recent: [] },

@@ -11,8 +11,8 @@ import { now } from "../lib/time.ts";
 import { sleep } from "../lib/timers.ts";
 import { prefetchOwners } from "../producer/setup/prefetch.ts";
 import { ensureTopic } from "../provisioning/ensure-topic.ts";
-import type { AckTimeouts } from "./ack-timeouts.ts";
 import { deadLetterSubscription } from "./dead-letters/letter-topic.ts";
+import type { FailurePolicies } from "./failure-policies.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 import type { Outage } from "./outage.ts";
 import type { PartitionConsumer, PartitionOptions } from "./partition/interfaces.ts";
@@ -40,7 +40,7 @@ interface PartitionSetHost {
   readonly context: { cluster: Cluster };
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
-  readonly ackTimeouts: AckTimeouts | undefined;
+  readonly policies: FailurePolicies;
   readonly dispatch: DispatchState;
   createConsumer(partition: number | undefined): PartitionConsumer;
 }
@@ -171,19 +171,26 @@ export class PartitionSet {
   }
 
   async #open(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
-    const { context, options, temporary, ackTimeouts } = this.#host;
+    const { context, options, temporary } = this.#host;
     const { topic } = consumer.status();
     await temporary?.claim(topic, signal);
     await setStartPosition(context.cluster, options, topic, signal);
-    await ackTimeouts?.load(topic, signal);
+    await this.#readPolicyWithAdmin(topic, signal);
     await consumer.open(signal).catch((error) => Promise.reject(explainStartError(options, error)));
   }
 
+  /** Reveals a wrong `admin` option at the start. Without that option, the policy is read only when it is needed. */
+  async #readPolicyWithAdmin(topic: string, signal: AbortSignal): Promise<void> {
+    if (this.#host.options.admin) {
+      await this.#host.policies.read(topic, 0, signal);
+    }
+  }
+
   async #openAdded(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
-    const { temporary, ackTimeouts } = this.#host;
+    const { temporary } = this.#host;
     const { topic } = consumer.status();
     try {
-      await ackTimeouts?.load(topic, signal);
+      await this.#readPolicyWithAdmin(topic, signal);
       await consumer.open(signal);
     } catch (error) {
       this.#openFailures ??= new Map();

@@ -82,7 +82,10 @@ function createLogInvoker(brokers: BrokerClient, target: Target, topic: string, 
 }
 
 function ignoreUnsupported<T>(call: Promise<T>): Promise<T | undefined> {
-  return call.catch((reason) =>
-    isStatusFailure(reason) && unsupportedStatuses.includes(reason.status) ? undefined : Promise.reject(reason),
-  );
+  return call.catch((reason) => (isRefusal(reason) ? undefined : Promise.reject(reason)));
+}
+
+/** Whether an admin call failed because a proxy does not route it, or the client lacks the permission. */
+export function isRefusal(reason: unknown): boolean {
+  return isStatusFailure(reason) && unsupportedStatuses.includes(reason.status);
 }

@@ -12,11 +12,11 @@ type MessageState = NonNullable<SessionView["messages"]>;
 /** Connects the ledger of a session with its leases and its driver. */
 export function createMessageState(session: SessionView, detector: DispatchDetector): MessageState {
   const { options, driver, closing } = session;
-  const { topicName, type, listener, ackTimeoutMs = defaultAckTimeoutMs } = options;
+  const { topicName, type, listener, policies } = options;
   const stream = () => session.stream as ConsumerStream;
 
   const leases = createLeases({
-    ackTimeoutMs,
+    ackTimeoutMs: policies?.latest(topicName)?.ackTimeoutMs ?? defaultAckTimeoutMs,
     async extend({ message }, ms) {
       const { owner } = stream();
       const result = await closing.withSignal((signal) => driver.extend(owner, message, ms, { signal, timeoutMs: ms }));

@@ -1,0 +1,23 @@
+import {
+  SubscriptionBackoffStrategy as Backoff,
+  SubscriptionPoisonPolicy as Poison,
+  type SubscriptionFailurePolicy,
+} from "../../gen/danube_admin/danube_admin_wire.ts";
+import type { FailurePolicy } from "../admin/admin.ts";
+
+/** The policy as either of the generated codecs decodes it. */
+type WirePolicy = Omit<SubscriptionFailurePolicy, "backoffStrategy" | "poisonPolicy"> &
+  Record<"backoffStrategy" | "poisonPolicy", number>;
+
+export function toFailurePolicy(policy: WirePolicy): FailurePolicy {
+  const { maxRedeliveryCount, deadLetterTopic, backoffStrategy, poisonPolicy } = policy;
+  return {
+    ackTimeoutMs: Number(policy.ackTimeoutMs),
+    maxRedeliveryCount,
+    baseRedeliveryDelayMs: Number(policy.baseRedeliveryDelayMs),
+    maxRedeliveryDelayMs: Number(policy.maxRedeliveryDelayMs),
+    backoffStrategy: backoffStrategy === Backoff.Fixed ? "fixed" : "exponential",
+    poisonPolicy: poisonPolicy === Poison.Drop ? "drop" : poisonPolicy === Poison.DeadLetter ? "dead-letter" : "block",
+    deadLetterTopic,
+  };
+}
