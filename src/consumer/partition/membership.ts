@@ -167,7 +167,7 @@ export class Membership {
   /** Replicas of a key-shared subscription each get keys, even if the application gives them the same name. */
   #chooseName(): string {
     const { type, name } = this.#session.options;
-    return type === "key-shared" ? `${name}-${randomUuid().slice(0, 8)}` : name;
+    return type === "key-shared" ? furtherName(name) : name;
   }
 
   /** If the first Subscribe calls of a subscription overlap, the broker keeps only one of their consumers. */
@@ -175,6 +175,11 @@ export class Membership {
     const { topicName, subscription, lock } = this.#session.options;
     return lock(`${topicName} ${subscription}`, signal, operation);
   }
+}
+
+/** Returns a name that no other consumer has, and that still shows which replica it belongs to. */
+export function furtherName(name: string): string {
+  return `${name}-${randomUuid().slice(0, 8)}`;
 }
 
 export function hasKeyFilters({ options }: SessionView): boolean {

@@ -27,7 +27,10 @@ export interface Consumer {
   readCount(): number;
   /** Truncates the queue of unread messages, keeping the first `length` entries. Returns the others. */
   truncateQueue(length: number): LogEntry[];
-  /** Handles a repeated Subscribe call for this consumer, and ends the consumer's open stream, if any. */
+  /**
+   * Handles a repeated Subscribe call for this consumer. Its open stream, if any, ends after the queued messages. The
+   * consumer keeps its unacknowledged messages.
+   */
   resume(): void;
   /** Opens a stream and ends the previous one. */
   attach(): Attachment;
@@ -52,7 +55,7 @@ export function createConsumer(
 ): Consumer {
   const unread: QueuedEntry[] = [];
   let readCount = 0;
-  let activeStream: { end(): void } | undefined;
+  let activeStream: { end(lastEntries?: QueuedEntry[]): void } | undefined;
   let disconnectedAt: number | undefined = now();
   const disconnectedMs = () => (disconnectedAt === undefined ? 0 : now() - disconnectedAt);
   let checkedAt = Number.NEGATIVE_INFINITY;
@@ -93,17 +96,18 @@ export function createConsumer(
     truncateQueue: (length) => unread.splice(length),
     resume() {
       disconnectedAt = now();
-      activeStream?.end();
+      activeStream?.end(unread.splice(0));
       notifyChange();
       onDisconnected();
     },
     attach() {
       activeStream?.end();
       disconnectedAt = undefined;
-      let ended = false;
+      /** Set when the stream ends, to the messages that it still delivers. */
+      let remaining: QueuedEntry[] | undefined;
       const stream = {
-        end() {
-          ended = true;
+        end(lastEntries: QueuedEntry[] = []) {
+          remaining = lastEntries;
           activeStream = undefined;
           onQueued();
         },
@@ -111,10 +115,10 @@ export function createConsumer(
       activeStream = stream;
       return {
         async next() {
-          while (!ended && unread.length === 0) {
+          while (!remaining && unread.length === 0) {
             await new Promise<void>((resolve) => (onQueued = resolve));
           }
-          const entry = ended ? undefined : unread.shift();
+          const entry = (remaining ?? unread).shift();
           readCount++;
           notifyChange();
           return entry;

@@ -163,6 +163,72 @@ const redeliveryCases: Case[] = [
   },
 ];
 
+/** Gives a shared consumer three messages, connects a second consumer, and subscribes again under the first name. */
+async function pauseFirstOfTwo(context: CaseContext) {
+  const fixture = await setUp(context);
+  const { open, join, sendAll } = fixture;
+  const [first, stream] = await open({ type: Type.Shared, name: "first" });
+  await sendAll("0", "1", "2");
+  const held = (await stream.count(3)) as [StreamMessage, StreamMessage, StreamMessage];
+  const [second, other] = await open({ type: Type.Shared, name: "second" });
+  equal([(await join({ type: Type.Shared, name: "first" })).id, await stream.ended], [first.id, "end"]);
+  return { ...fixture, first, held, second, other };
+}
+
+// Danube does not document any of this, and handing back messages relies on all of it.
+const pauseCases: Case[] = [
+  {
+    name: "a shared consumer that subscribes again receives nothing more, but keeps its messages",
+    async run(context) {
+      const { first, held, other, sendAll } = await pauseFirstOfTwo(context);
+      await sendAll("3", "4");
+      equal(await deliveriesOf(other, 2), ["3 #1", "4 #1"]);
+      await first.ack(held[0]);
+      await first.nack(held[2]);
+      equal([await deliveriesOf(other, 3), await first.health()], [["3 #1", "4 #1", "2 #2"], "OK"]);
+      await first.close();
+      await sendAll("5");
+      equal((await deliveriesOf(other, 5)).slice(3), ["1 #2", "5 #1"]);
+    },
+  },
+  {
+    name: "a paused consumer keeps its messages beside a stream under a new name, but not under its own",
+    async run(context) {
+      const { first, held, second, open, sendAll } = await pauseFirstOfTwo(context);
+      await second.close();
+      const [successor, renamed] = await open({ type: Type.Shared, name: "successor" });
+      await sendAll("3");
+      equal(await deliveriesOf(renamed, 1), ["3 #1"]);
+      await successor.ack(held[0], ...renamed.messages);
+      await successor.close();
+      equal(await deliveriesOf(first.receive(), 2), ["1 #2", "2 #2"]);
+    },
+  },
+  {
+    name: "an extension by 0 ms shows whether a message is unacknowledged, and a Nack of an unknown offset does nothing",
+    async run(context) {
+      const { first, held, other, over, sendAll } = await pauseFirstOfTwo(context);
+      const isOpen = async ({ msgId }: StreamMessage) =>
+        (await over.consumers.extendVisibility({ subscriptionName: "s", ...(msgId && { msgId }) })).success;
+      await first.ack(held[0]);
+      const msgId = held[1].msgId && { ...held[1].msgId, topicOffset: 2n ** 63n };
+      await first.nack({ ...held[1], ...(msgId && { msgId }) });
+      equal([await isOpen(held[0]), await isOpen(held[1])], [false, true]);
+      await sendAll("3");
+      equal(await deliveriesOf(other, 1), ["3 #1"]);
+    },
+  },
+  {
+    name: "ExplainConsumerStall counts the messages of a paused consumer, but not the consumer",
+    needsAdmin: true,
+    async run(context) {
+      const { topic } = await pauseFirstOfTwo(context);
+      const [diagnosis] = await context.admin().subscriptions.explain(topic, "s");
+      equal([diagnosis?.consumers, diagnosis?.open], [1, 3]);
+    },
+  },
+];
+
 const endedStreamCases: Case[] = [
   {
     name: "a stream ends when its topic is deleted",
@@ -205,6 +271,10 @@ const endedStreamCases: Case[] = [
 ];
 
 /** The broker's side of the consumer protocol, without the client. They hold the embedded broker to the real one. */
-export const plainCallCases: Case[] = [...closeCases, ...positionCases, ...redeliveryCases, ...endedStreamCases].map(
-  (testCase) => ({ ...testCase, knowsBrokers: true }),
-);
+export const plainCallCases: Case[] = [
+  ...closeCases,
+  ...positionCases,
+  ...redeliveryCases,
+  ...pauseCases,
+  ...endedStreamCases,
+].map((testCase) => ({ ...testCase, knowsBrokers: true }));
