@@ -1,5 +1,5 @@
 import { parseTopic } from "../cluster/names/topic-name.ts";
-import { checkDispatch, type Dispatch } from "../cluster/topics/dispatch.ts";
+import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../cluster/topics/dispatch.ts";
 import { parseDeadLetterTopic } from "../consumer/dead-letters/letter-topic.ts";
 import { checkBoolean, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
@@ -17,8 +17,13 @@ export interface TopicOptions<In = Payload, Out = Uint8Array, Name extends strin
   schema?: Schema<In, Out> | undefined;
   /** Number of partitions. Default: a new topic is not partitioned. */
   partitions?: number | undefined;
-  /** The dispatch mode. Default: `"reliable"`. */
+  /** The dispatch mode. Default: that of `intent`, or else `"reliable"`. */
   dispatch?: Dispatch | undefined;
+  /**
+   * The broker's preset for the topic and its failure policies. With `"event_stream"` and `"task_queue"`, a subscription
+   * needs no `deadLetter`. The client that creates the topic requires the `ManageTopic` permission.
+   */
+  intent?: Intent | undefined;
   /** One entry for each service that consumes the topic. */
   subscriptions?: readonly TopicSubscription<Name>[] | undefined;
   /**
@@ -45,8 +50,10 @@ export interface TopicDefinition<In = Payload, Out = In, Name extends string = n
     readonly partitions?: number | undefined;
     readonly dispatch: Dispatch;
     readonly subscriptions?: readonly ProducerSubscription[] | undefined;
-    readonly create?: false | undefined;
+    readonly create?: { readonly intent: Intent } | false | undefined;
   };
+  /** The topic's intent. */
+  readonly intent?: Intent | undefined;
   /** The options for `subscribe`, by subscription name. */
   readonly consumers: { readonly [N in Name]: TopicConsumerOptions<Out> };
 }
@@ -65,8 +72,12 @@ export interface TopicConsumerOptions<T = Uint8Array> {
   readonly schema?: PayloadDecoder<T> | undefined;
   /** The dead-letter topic. */
   readonly deadLetter?: string | undefined;
+  /** The topic's intent. */
+  readonly intent?: Intent | undefined;
   /** The settings with which a consumer creates a missing topic. */
-  readonly create?: Pick<TopicDefinition["producer"], "dispatch" | "partitions" | "subscriptions"> | undefined;
+  readonly create?:
+    | (Pick<TopicDefinition["producer"], "dispatch" | "partitions" | "subscriptions"> & Pick<TopicDefinition, "intent">)
+    | undefined;
 }
 
 /**
@@ -84,11 +95,19 @@ export interface TopicConsumerOptions<T = Uint8Array> {
 export function defineTopic<In = Payload, Out = Uint8Array, Name extends string = never>(
   options: TopicOptions<In, Out, Name>,
 ): TopicDefinition<In, Out, Name> {
-  const known = ["topic", "schema", "partitions", "dispatch", "subscriptions", "create"];
+  const known = ["topic", "schema", "partitions", "dispatch", "intent", "subscriptions", "create"];
   checkOptions("the options of defineTopic()", options, known);
-  const { schema, partitions, dispatch = "reliable", subscriptions, create = true } = options;
+  const {
+    schema,
+    partitions,
+    dispatch: dispatchOrDefault = "reliable",
+    intent,
+    subscriptions,
+    create = true,
+  } = options;
   const topic = parseTopic(options.topic);
   checkBoolean("create", create);
+  const dispatch = intent === undefined ? dispatchOrDefault : dispatchOfIntent(intent, options.dispatch);
   checkDispatch(dispatch);
   const listed = Array.isArray(subscriptions) ? subscriptions.map(withoutDeadLetter) : subscriptions;
   // The timeouts are required, but not used.
@@ -107,10 +126,28 @@ export function defineTopic<In = Payload, Out = Uint8Array, Name extends string 
       );
     }
     const deadLetter = resolveDeadLetter(`subscriptions[${i}].deadLetter`, deadLetterName, topic);
-    return [name, { topic, subscription: name, type, from, schema, deadLetter, create: create ? settings : undefined }];
+    return [
+      name,
+      {
+        topic,
+        subscription: name,
+        type,
+        from,
+        schema,
+        deadLetter,
+        intent,
+        create: create ? { ...settings, intent } : undefined,
+      },
+    ];
   });
   return {
-    producer: { topic, schema: schema ?? (defaultSchema as never), ...settings, create: create && undefined },
+    producer: {
+      topic,
+      schema: schema ?? (defaultSchema as never),
+      ...settings,
+      create: create && intent && { intent },
+    },
+    intent,
     consumers: Object.fromEntries(consumers),
   };
 }

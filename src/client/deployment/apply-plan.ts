@@ -1,16 +1,13 @@
-import type { Admin, FailurePolicy, TopicGrowth } from "../../admin/admin.ts";
+import type { TopicGrowth } from "../../admin/admin.ts";
 import { describeCopyFailures } from "../../admin/grow-topic.ts";
-import { resolvePolicy } from "../../admin/subscriptions.ts";
 import { namespaceOf } from "../../cluster/names/topic-name.ts";
 import { runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { DanubeError, topicNotFound } from "../../errors.ts";
 import { ensureSubscriptions } from "../../provisioning/ensure-subscriptions.ts";
 import { internalsOf } from "../internals.ts";
+import { setMissingPolicies } from "./failure-policies.ts";
 import type { DeploymentClients, DesiredTopic, Inspection } from "./inspect-topic.ts";
-
-/** With the brokers' own policy, a subscription stalls when a message is delivered six times. */
-const defaultPolicy: Partial<FailurePolicy> = { ackTimeoutMs: 600_000, maxRedeliveryCount: 1_000_000 };
 
 /** Creates what an inspected topic lacks. Returns a line for each change. */
 export async function applyPlan(clients: DeploymentClients, inspection: Inspection): Promise<string[]> {
@@ -31,8 +28,14 @@ export async function applyPlan(clients: DeploymentClients, inspection: Inspecti
   }
   let growth: TopicGrowth | undefined;
   if (!existing || existing.partitions < partitions) {
-    const { dispatch, partitions } = plan;
-    await admin.topics.create(topic, { dispatch, partitions, grow: true, onGrowth: (result) => (growth = result) });
+    const { dispatch, intent, partitions } = plan;
+    await admin.topics.create(topic, {
+      dispatch,
+      ...(intent && { intent }),
+      partitions,
+      grow: true,
+      onGrowth: (result) => (growth = result),
+    });
     changes.push(existing ? `grew ${topic} to ${partitions} partitions` : `created ${topic}`);
   }
   await setMissingPolicies(admin, { ...plan, subscriptions });
@@ -45,29 +48,6 @@ export async function applyPlan(clients: DeploymentClients, inspection: Inspecti
     changes.push(`attached ${schema?.subject} to ${topic}`);
   }
   return changes;
-}
-
-/** Added partitions get that of the first. */
-async function setMissingPolicies(admin: Admin, { topic, subscriptions }: DesiredTopic): Promise<void> {
-  const { failurePolicy, setFailurePolicy } = admin.subscriptions;
-  const { partitions } = await admin.topics.describe(topic);
-
-  async function setWhereMissing(subscription: string): Promise<void> {
-    const stored = await Promise.all(partitions.map((partition) => failurePolicy(partition.topic, subscription)));
-    const policies = stored.map((policy) => (policy && isBrokerDefault(policy) ? undefined : policy));
-    for (const partition of partitions.filter((_, i) => !policies[i])) {
-      await setFailurePolicy(partition.topic, subscription, policies[0] ?? defaultPolicy);
-    }
-  }
-
-  for (const { name } of subscriptions) {
-    await setWhereMissing(name);
-  }
-}
-
-/** A broker stores its default when the first consumer subscribes, so it is not an operator's choice. */
-function isBrokerDefault(policy: FailurePolicy): boolean {
-  return Object.entries(resolvePolicy({})).every(([key, value]) => Reflect.get(policy, key) === value);
 }
 
 /** Binds the topic to its subject, unless it has one. Returns whether it did. An operator's validation policy is kept. */

@@ -1,6 +1,11 @@
 import type { Admin } from "../../admin/admin.ts";
 import { checkAdmin } from "../../admin/check-admin.ts";
-import { deadLetterSubscription } from "../../consumer/dead-letters/letter-topic.ts";
+import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
+import {
+  deadLetterTopicOfIntent,
+  hasIntentSuffix,
+  retainingSubscription,
+} from "../../consumer/dead-letters/letter-topic.ts";
 import { describe } from "../../lib/check.ts";
 import { isPlainObject } from "../../lib/cross-realm.ts";
 import { optionError } from "../../lib/error-details.ts";
@@ -9,7 +14,7 @@ import type { TopicConsumerOptions, TopicDefinition } from "../define-topic.ts";
 import { internalsOf } from "../internals.ts";
 import { registerSchema } from "../register-schema.ts";
 import { applyPlan } from "./apply-plan.ts";
-import { type DesiredTopic, inspectTopic } from "./inspect-topic.ts";
+import { type DesiredTopic, type Inspection, inspectTopic } from "./inspect-topic.ts";
 
 /** The result of {@link deployTopic}, as human-readable lines. */
 export interface Deployment {
@@ -29,7 +34,7 @@ export interface Deployment {
  * - `DISPATCH_MISMATCH` if the topic has another dispatch mode, or a dead-letter topic is non-reliable.
  * - `SCHEMA_MISMATCH` if the topic uses another subject.
  * - `SCHEMA_INCOMPATIBLE` if the schema breaks its subject's compatibility, as in `registerSchema`.
- * - `TOPIC_CONFLICT` if the topic exists without partitions.
+ * - `TOPIC_CONFLICT` if the topic exists without partitions, or without the definition's intent.
  *
  * @example
  * ```ts
@@ -46,7 +51,11 @@ export async function deployTopic(
   checkAdmin("admin", admin);
   const { main, deadLetters } = plansOf(definition);
   const clients = { danube, admin };
-  const inspections = await Promise.all([...deadLetters, main].map((plan) => inspectTopic(clients, plan)));
+  const inspection = await inspectTopic(clients, main);
+  const deadLetterTopics = new Set([...deadLetters, ...deadLetterTopicsOfIntent(inspection)]);
+  const others = await Promise.all(
+    Array.from(deadLetterTopics, (topic) => inspectTopic(clients, deadLetterPlan(topic))),
+  );
 
   const changes: string[] = [];
   const { schema } = main;
@@ -55,25 +64,32 @@ export async function deployTopic(
     const { version, isNewVersion } = await registerSchema(danube, schema);
     changes.push(...(isNewVersion ? [`registered version ${version} of ${schema.subject}`] : []));
   }
-  for (const inspection of inspections) {
-    changes.push(...(await applyPlan(clients, inspection)));
+  for (const inspected of [...others, inspection]) {
+    changes.push(...(await applyPlan(clients, inspected)));
   }
   // Dead-letter topics may have further readers and any number of partitions.
-  return { changes, differences: inspections.at(-1)?.differences ?? [] };
+  return { changes, differences: inspection.differences };
 }
 
-function plansOf(definition: TopicDefinition<never, unknown>): { main: DesiredTopic; deadLetters: DesiredTopic[] } {
+function plansOf(definition: TopicDefinition<never, unknown>): { main: DesiredTopic; deadLetters: string[] } {
   if (!isPlainObject(definition?.producer) || !isPlainObject(definition.consumers)) {
     throw optionError("definition", `must be the result of defineTopic(); received ${describe(definition)}`);
   }
   const { topic, schema, partitions, dispatch } = definition.producer;
   const consumers = Object.values(definition.consumers) as TopicConsumerOptions<unknown>[];
   const subscriptions = consumers.map(({ subscription, type, from }) => ({ name: subscription, type, from }));
-  const deadLetterTopics = new Set(consumers.flatMap(({ deadLetter }) => deadLetter ?? []));
   return {
-    main: { topic, schema, partitions, dispatch, subscriptions },
-    deadLetters: Array.from(deadLetterTopics, (topic) => {
-      return { topic, dispatch: "reliable", subscriptions: [{ name: deadLetterSubscription }] };
-    }),
+    main: { topic, schema, partitions, dispatch, intent: definition.intent, subscriptions },
+    deadLetters: consumers.flatMap(({ deadLetter }) => deadLetter ?? []),
   };
+}
+
+/** Brokers write to these even for a subscription with `deadLetter`, and may not be allowed to create topics. */
+function deadLetterTopicsOfIntent({ plan, existing }: Inspection): string[] {
+  const names = brokerTopicNames(plan.topic, Math.max(plan.partitions ?? 0, existing?.partitions ?? 0));
+  return plan.subscriptions.length > 0 ? names.flatMap((name) => deadLetterTopicOfIntent(plan.intent, name) ?? []) : [];
+}
+
+function deadLetterPlan(topic: string): DesiredTopic {
+  return { topic, dispatch: "reliable", subscriptions: [retainingSubscription(hasIntentSuffix(topic))] };
 }

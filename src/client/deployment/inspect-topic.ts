@@ -1,5 +1,5 @@
 import type { Admin, TopicDescription } from "../../admin/admin.ts";
-import type { Dispatch } from "../../cluster/topics/dispatch.ts";
+import type { Dispatch, Intent } from "../../cluster/topics/dispatch.ts";
 import { DanubeError } from "../../errors.ts";
 import type { ProducerSubscription } from "../../producer/options.ts";
 import { ignoreCodes } from "../../registry/errors.ts";
@@ -17,10 +17,12 @@ export interface DesiredTopic {
   readonly schema?: Schema<never, unknown>;
   readonly partitions?: number | undefined;
   readonly dispatch: Dispatch;
+  readonly intent?: Intent | undefined;
   readonly subscriptions: readonly ProducerSubscription[];
 }
 
 export interface Inspection {
+  /** Has the intent of an existing topic, even if the definition has none. */
   readonly plan: DesiredTopic;
   /** `undefined` if the topic is missing. `partitions` is 0 if it is not partitioned. */
   readonly existing: { readonly partitions: number } | undefined;
@@ -37,6 +39,11 @@ export async function inspectTopic({ danube, admin }: DeploymentClients, plan: D
   if (description.dispatch !== dispatch) {
     const problem = `${topic} must be ${dispatch}, but is ${description.dispatch}, which cannot be changed`;
     throw new DanubeError("DISPATCH_MISMATCH", `${problem}; use another name, or delete the topic`);
+  }
+  // The intent "realtime" sets nothing but the dispatch mode.
+  if (dispatch === "reliable" && plan.intent !== undefined && plan.intent !== description.intent) {
+    const problem = `${topic} must have the intent ${plan.intent}, but has ${description.intent ?? "none"}, which cannot be changed`;
+    throw new DanubeError("TOPIC_CONFLICT", `${problem}; omit "intent", use another name, or delete the topic`);
   }
   const partitions = countPartitions(description);
   if (partitions === 0 && planned > 0) {
@@ -58,7 +65,7 @@ export async function inspectTopic({ danube, admin }: DeploymentClients, plan: D
   if (partitions > planned) {
     differences.push(`${topic} has ${partitions} partitions, and the definition ${planned || "none"}`);
   }
-  return { plan, existing: { partitions }, differences };
+  return { plan: { ...plan, intent: description.intent }, existing: { partitions }, differences };
 }
 
 function countPartitions({ topic, partitions }: TopicDescription): number {

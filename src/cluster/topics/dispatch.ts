@@ -85,12 +85,14 @@ export function checkDispatch(dispatch: unknown): asserts dispatch is Dispatch {
  */
 export type Intent = "realtime" | "event_stream" | "task_queue" | "audit_log";
 
+export const intents: readonly Intent[] = ["realtime", "event_stream", "task_queue", "audit_log"];
+
 /**
  * Returns the dispatch mode that an intent implies. Throws `TypeError` for an unknown intent or a conflicting dispatch
  * mode.
  */
 export function dispatchOfIntent(intent: Intent, requested?: Dispatch): Dispatch {
-  checkOneOf("intent", intent, ["realtime", "event_stream", "task_queue", "audit_log"]);
+  checkOneOf("intent", intent, intents);
   const dispatch = intent === "realtime" ? "non-reliable" : "reliable";
   if (requested !== undefined && requested !== dispatch) {
     throw new TypeError(

@@ -1,98 +1,124 @@
-import { closedError, isDanubeError } from "../../errors.ts";
+import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
+import { closedError, type DanubeError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
-import { LazyAbortController } from "../../lib/abort.ts";
-import { delay } from "../../lib/timers.ts";
-import { briefErrorText } from "../../lib/user-callbacks.ts";
+import { now } from "../../lib/time.ts";
 import type { Producers } from "../../producer/create-producer.ts";
-import type { ProducerSubscription } from "../../producer/options.ts";
-import type { Producer } from "../../producer/types.ts";
-import type { DeliveredMessage } from "../../wire/delivered-message.ts";
-import { type Delivery, publicId } from "../delivery.ts";
+import type { Delivery, DeliverySource } from "../delivery.ts";
+import type { FailurePolicies } from "../failure-policies.ts";
 import type { Message } from "../message.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
-import { ProducerPool } from "../producer-pool.ts";
-import { nonReliableDeadLetterError } from "../provisioning/reliable-topics.ts";
-import { deadLetterAttributes } from "./attributes.ts";
-import { createPassThroughCodec, deadLetterSubscription } from "./letter-topic.ts";
+import { deadLetterTopicOfIntent, deadLetterTopicOfPolicy } from "./letter-topic.ts";
+import { createTopicPublisher, type TopicPublisher } from "./topic-publisher.ts";
 
-/** Implements the `deadLetter` option. */
+/** Sends a subscription's failed messages to its `deadLetter` option, or else to the topic of its failure policy. */
 export interface DeadLetterPublisher<T> {
-  /** Dead-letters a message. Throws or rejects on failure. */
+  /** Whether the application has set `deadLetter`. */
+  readonly isExplicit: boolean;
+  /** Whether the partition's failed messages are known to have a destination. Performs no I/O. */
+  hasDestination(source: DeliverySource): boolean;
+  /** Like `hasDestination`, but first reads the failure policy if it matters. Never rejects. */
+  findDestination(source: DeliverySource): Promise<boolean>;
+  /** Dead-letters a message that has a destination. Throws or rejects on failure. */
   publish(message: Message<T>, delivery: Delivery, error: unknown, signal: AbortSignal): unknown;
-  close?(): Promise<void>;
+  close(): Promise<unknown>;
 }
 
-const producerName = `danube-js-${deadLetterSubscription}`;
-const reportIntervalMs = 60_000;
+/** How long the result of reading a policy serves further failed messages. */
+const policyMaxAgeMs = 10_000;
+/** How long a policy's topic counts as absent after it has rejected this client. */
+const rejectionMs = 60_000;
+/** The errors that no other dead letter would avoid, until an operator has changed something. */
+const rejectionCodes: readonly DanubeError["code"][] = [
+  "PERMISSION_DENIED",
+  "DISPATCH_MISMATCH",
+  "NAMESPACE_NOT_FOUND",
+  "TOPIC_NOT_FOUND",
+];
 
-export function createDeadLetterPublisher<T>(
-  client: { readonly producers: Producers },
-  events: EventLog,
-  { topic: sourceTopic, subscription, deadLetter, temporary }: ResolvedSubscribeOptions,
-): DeadLetterPublisher<T> | undefined {
-  if (typeof deadLetter !== "string") {
-    return deadLetter && { publish: (message, _, error) => deadLetter(message, error) };
+/** A class, because applications may have thousands of subscriptions whose messages never fail. */
+export class DeadLetters<T> implements DeadLetterPublisher<T> {
+  readonly #client: { readonly producers: Producers };
+  readonly #events: EventLog;
+  readonly #options: ResolvedSubscribeOptions;
+  readonly #policies: FailurePolicies;
+  /** By dead-letter topic. An intent gives each partition its own. */
+  #publishers: Map<string, TopicPublisher> | undefined;
+  #rejectedAt: Map<string, number> | undefined;
+  #isClosed = false;
+
+  constructor(
+    client: { readonly producers: Producers },
+    events: EventLog,
+    options: ResolvedSubscribeOptions,
+    policies: FailurePolicies,
+  ) {
+    this.#client = client;
+    this.#events = events;
+    this.#options = options;
+    this.#policies = policies;
   }
-  const topic = deadLetter;
-  const producers = new ProducerPool<Uint8Array>(["TOPIC_CONFLICT"]);
-  const closing = new LazyAbortController();
-  let total = 0;
-  let reportedCount = 1;
-  let latestReason = "";
-  let cancelReportTimer: (() => void) | undefined;
 
-  async function createProducer(message: DeliveredMessage, signal: AbortSignal): Promise<Producer<Uint8Array>> {
-    if (closing.isEnded) {
-      throw closedError(`the subscription ${subscription}`);
+  get isExplicit(): boolean {
+    return this.#options.deadLetter !== undefined;
+  }
+
+  hasDestination(source: DeliverySource): boolean {
+    return this.isExplicit || this.#topicOfPolicy(source) !== undefined;
+  }
+
+  async findDestination(source: DeliverySource): Promise<boolean> {
+    if (this.#followsPolicy(source)) {
+      await this.#policies.read(brokerTopicName(source.topic, source.partition), policyMaxAgeMs);
     }
-    const schema = createPassThroughCodec(message.schemaId, message.schemaVersion);
-    const create = (subscriptions?: readonly ProducerSubscription[]) =>
-      client.producers.create(
-        { topic, name: producerName, schema, subscriptions, order: "none", signal },
-        { purpose: "dead letters" },
-      );
-    const { producer } = await create([{ name: deadLetterSubscription }]).catch((error) => {
-      if (!isDanubeError(error) || error.code !== "DISPATCH_MISMATCH") {
-        throw error;
+    return this.hasDestination(source);
+  }
+
+  publish(message: Message<T>, delivery: Delivery, error: unknown, signal: AbortSignal): unknown {
+    const { deadLetter } = this.#options;
+    if (typeof deadLetter === "function") {
+      return deadLetter(message, error);
+    }
+    if (this.#isClosed) {
+      throw closedError(`the subscription ${this.#options.subscription}`);
+    }
+    const topic = deadLetter ?? this.#topicOfPolicy(delivery.source);
+    if (topic === undefined) {
+      throw new Error("the subscription no longer has a dead-letter topic");
+    }
+    this.#publishers ??= new Map();
+    const publisher =
+      this.#publishers.get(topic) ?? createTopicPublisher(this.#client, this.#events, this.#options, topic);
+    this.#publishers.set(topic, publisher);
+    return publisher.publish(delivery, error, signal).catch((reason) => {
+      if (isDanubeError(reason) && rejectionCodes.includes(reason.code)) {
+        this.#rejectedAt ??= new Map();
+        this.#rejectedAt.set(topic, now());
       }
-      // A temporary subscription may use a non-reliable topic, on which no subscription would retain anything.
-      return temporary ? create() : Promise.reject(nonReliableDeadLetterError(topic));
+      throw reason;
     });
-    return producer;
   }
 
-  function reportCount(): void {
-    cancelReportTimer?.();
-    cancelReportTimer = total > reportedCount && !closing.isEnded ? delay(reportCount, reportIntervalMs) : undefined;
-    if (total > reportedCount) {
-      const message = `${total - reportedCount} more message(s) from ${sourceTopic} were dead-lettered to ${topic}, the latest after ${latestReason} (${total} in total)`;
-      events.warn("DEAD_LETTERED", message);
-      reportedCount = total;
+  close(): Promise<unknown> {
+    this.#isClosed = true;
+    return Promise.all(Array.from(this.#publishers?.values() ?? [], (publisher) => publisher.close()));
+  }
+
+  /** A non-reliable topic has no policies. The dead letters of a deleted subscription could never be replayed. */
+  #followsPolicy({ dispatch }: DeliverySource): boolean {
+    return !this.isExplicit && dispatch !== "non-reliable" && !this.#options.temporary;
+  }
+
+  #topicOfPolicy(source: DeliverySource): string | undefined {
+    if (!this.#followsPolicy(source)) {
+      return undefined;
     }
+    const name = brokerTopicName(source.topic, source.partition);
+    const policy = this.#policies.latest(name);
+    // An operator may have replaced the intent's policy.
+    const topic = policy
+      ? deadLetterTopicOfPolicy(policy, source.topic)
+      : deadLetterTopicOfIntent(this.#options.intent, name);
+    const rejectedAt = topic === undefined ? undefined : this.#rejectedAt?.get(topic);
+    return rejectedAt !== undefined && now() - rejectedAt < rejectionMs ? undefined : topic;
   }
-
-  return {
-    async publish(_, delivery, error, signal) {
-      const attributes = deadLetterAttributes(delivery, subscription, error);
-      const { message } = delivery;
-      const create = () => closing.withSignal((closeSignal) => createProducer(message, closeSignal));
-      // One producer per schema version, so that each dead letter keeps the schema ID and version of its payload.
-      await producers.use(`${message.schemaId} ${message.schemaVersion}`, create, signal, ({ send }) =>
-        send(message.payload, { attributes, controlAttributes: "keep", key: message.routingKey, signal }),
-      );
-      latestReason = briefErrorText(error);
-      cancelReportTimer ??= delay(reportCount, reportIntervalMs);
-      if (++total === 1) {
-        const problem = `message ${publicId(delivery)} failed (${latestReason}) and was dead-lettered to ${topic}`;
-        const hint = `its subscription "${deadLetterSubscription}" keeps the dead letters for "danube-js dead-letters replay", and reading it removes them`;
-        events.warn("DEAD_LETTERED", `${problem}; ${hint}`);
-      }
-    },
-    async close() {
-      // The subscription has stopped waiting for its dead letters, so a setup that is still running is of no use.
-      closing.end();
-      await producers.close();
-      reportCount();
-    },
-  };
 }

@@ -59,7 +59,7 @@ export function collectFindings<T>(
     );
   }
   if (waitingCount > 0 && reader?.parked?.().length) {
-    const alternative = dispatcher.config.deadLetters ? "" : ' or set "deadLetter"';
+    const alternative = dispatcher.config.deadLetters.isExplicit ? "" : ' or set "deadLetter"';
     add("info", `messages were parked after repeated handler failures; call run() again${alternative}`);
   } else if (reader && waitingCount > 0 && inFlight.size === 0) {
     add("info", `${waitingCount} message(s) waiting for a retry; see the "handler-failed" event for the errors`);

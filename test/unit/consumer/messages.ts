@@ -81,6 +81,13 @@ export function createDispatcherFixture({ isManual = false }: { isManual?: boole
     tasks: createTaskServices({ options: { sendTimeoutMs: 60_000 } } as never, () => ({}) as never),
     events: createEventLog((event) => events.push(event)),
     options: { topic: "/default/t", subscription: "billing", type: "shared", ack: isManual ? "manual" : "auto" },
+    deadLetters: {
+      isExplicit: false,
+      hasDestination: () => false,
+      findDestination: async () => false,
+      publish: () => Promise.reject(new Error("no destination")),
+      close: async () => {},
+    },
     clusterName: "test",
   });
   dispatcher.setDecoder((_id, _message, bytes) => new TextDecoder().decode(bytes));

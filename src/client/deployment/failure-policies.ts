@@ -1,0 +1,53 @@
+import type { Admin, FailurePolicy } from "../../admin/admin.ts";
+import { resolvePolicy } from "../../admin/subscriptions.ts";
+import type { Intent } from "../../cluster/topics/dispatch.ts";
+import { deadLetterTopicOfIntent } from "../../consumer/dead-letters/letter-topic.ts";
+import type { DesiredTopic } from "./inspect-topic.ts";
+
+/** With the brokers' own policy, a subscription stalls when a message is delivered six times. */
+const defaultPolicy: Partial<FailurePolicy> = { ackTimeoutMs: 600_000, maxRedeliveryCount: 1_000_000 };
+
+/**
+ * The redeliveries that brokers derive from an intent. They are written rather than left to the first Subscribe, because
+ * the owner of a new topic may not know its intent yet.
+ */
+const redeliveriesOfIntents: Partial<Record<Intent, Partial<FailurePolicy>>> = {
+  event_stream: { maxRedeliveryCount: 3, baseRedeliveryDelayMs: 500 },
+  task_queue: { maxRedeliveryCount: 5, baseRedeliveryDelayMs: 1_000 },
+  audit_log: { maxRedeliveryCount: 10, baseRedeliveryDelayMs: 500 },
+};
+
+/** Gives each subscription a policy in every partition that lacks one. Added partitions get that of the first. */
+export async function setMissingPolicies(admin: Admin, { topic, intent, subscriptions }: DesiredTopic): Promise<void> {
+  const { failurePolicy, setFailurePolicy } = admin.subscriptions;
+  const names = (await admin.topics.describe(topic)).partitions.map((partition) => partition.topic);
+  const [first = topic] = names;
+
+  async function setWhereMissing(subscription: string): Promise<void> {
+    const stored = await Promise.all(names.map((name) => failurePolicy(name, subscription)));
+    const policies = stored.map((policy) => (policy && !intent && isBrokerDefault(policy) ? undefined : policy));
+    const policy = policies[0] ?? initialPolicy(intent, first);
+    const isPerPartition = policy.deadLetterTopic === deadLetterTopicOfIntent(intent, first);
+    for (const name of names.filter((_, i) => !policies[i])) {
+      const deadLetterTopic = isPerPartition ? deadLetterTopicOfIntent(intent, name) : policy.deadLetterTopic;
+      await setFailurePolicy(name, subscription, { ...policy, deadLetterTopic });
+    }
+  }
+
+  for (const { name } of subscriptions) {
+    await setWhereMissing(name);
+  }
+}
+
+function initialPolicy(intent: Intent | undefined, name: string): Partial<FailurePolicy> {
+  if (intent === undefined) {
+    return defaultPolicy;
+  }
+  const deadLetterTopic = deadLetterTopicOfIntent(intent, name);
+  return { ...redeliveriesOfIntents[intent], poisonPolicy: deadLetterTopic ? "dead-letter" : "block", deadLetterTopic };
+}
+
+/** Without an intent, a broker stores its default when the first consumer subscribes, so it is not an operator's choice. */
+function isBrokerDefault(policy: FailurePolicy): boolean {
+  return Object.entries(resolvePolicy({})).every(([key, value]) => Reflect.get(policy, key) === value);
+}
