@@ -26,6 +26,7 @@ export const subscriptions: CommandGroup<Command> = defineGroup(
     backlog: subscription.backlog,
     explain: subscription.explain,
     policy: subscription.policy,
+    window: subscription.window,
     seek: subscription.seek,
     unsubscribe: subscription.unsubscribe,
   },

@@ -8,6 +8,7 @@ import { type ProducerSubscription, resolveProducerOptions } from "../producer/o
 import { defaultSchema } from "../schema/primitives.ts";
 import type { PayloadDecoder, Schema } from "../schema/schema.ts";
 import type { SubscriptionType } from "../wire/subscription-type.ts";
+import { checkWindow } from "../wire/window.ts";
 
 /** Options for {@link defineTopic}: the settings on which all producers and consumers of a topic must agree. */
 export interface TopicOptions<In = Payload, Out = Uint8Array, Name extends string = string> {
@@ -39,6 +40,11 @@ export interface TopicSubscription<Name extends string = string> extends Produce
   name: Name;
   /** The topic that receives the messages that this subscription cannot handle. */
   deadLetter?: string | undefined;
+  /**
+   * How many messages of a partition may be unacknowledged, for all replicas together. Default: consumers enlarge the
+   * broker's window of 10 as they need.
+   */
+  window?: number | undefined;
 }
 
 /** The result of {@link defineTopic}. To add the options of one process, spread a member. */
@@ -72,6 +78,8 @@ export interface TopicConsumerOptions<T = Uint8Array> {
   readonly schema?: PayloadDecoder<T> | undefined;
   /** The dead-letter topic. */
   readonly deadLetter?: string | undefined;
+  /** The subscription's window. */
+  readonly window?: number | undefined;
   /** The topic's intent. */
   readonly intent?: Intent | undefined;
   /** The settings with which a consumer creates a missing topic. */
@@ -109,7 +117,7 @@ export function defineTopic<In = Payload, Out = Uint8Array, Name extends string 
   checkBoolean("create", create);
   const dispatch = intent === undefined ? dispatchOrDefault : dispatchOfIntent(intent, options.dispatch);
   checkDispatch(dispatch);
-  const listed = Array.isArray(subscriptions) ? subscriptions.map(withoutDeadLetter) : subscriptions;
+  const listed = Array.isArray(subscriptions) ? subscriptions.map(withoutConsumerOptions) : subscriptions;
   // The timeouts are required, but not used.
   resolveProducerOptions(
     { topic, schema, partitions, subscriptions: listed },
@@ -118,12 +126,15 @@ export function defineTopic<In = Payload, Out = Uint8Array, Name extends string 
 
   // A non-reliable topic stores nothing for a subscription, so there is nothing to create in advance.
   const settings = { dispatch, partitions, subscriptions: create && dispatch === "reliable" ? listed : undefined };
-  const consumers = (subscriptions ?? []).map(({ name, type, from, deadLetter: deadLetterName }, i) => {
+  const consumers = (subscriptions ?? []).map(({ name, type, from, deadLetter: deadLetterName, window }, i) => {
     if (from === "beginning" && dispatch !== "reliable") {
       throw optionError(
         `subscriptions[${i}].from`,
         "requires reliable dispatch, because non-reliable topics do not store messages",
       );
+    }
+    if (window !== undefined) {
+      checkWindow(`subscriptions[${i}].window`, window, dispatch);
     }
     const deadLetter = resolveDeadLetter(`subscriptions[${i}].deadLetter`, deadLetterName, topic);
     return [
@@ -135,6 +146,7 @@ export function defineTopic<In = Payload, Out = Uint8Array, Name extends string 
         from,
         schema,
         deadLetter,
+        window,
         intent,
         create: create ? { ...settings, intent } : undefined,
       },
@@ -153,12 +165,12 @@ export function defineTopic<In = Payload, Out = Uint8Array, Name extends string 
 }
 
 /** Leaves an invalid entry to the producer's checks. */
-function withoutDeadLetter(entry: TopicSubscription, i: number): ProducerSubscription {
+function withoutConsumerOptions(entry: TopicSubscription, i: number): ProducerSubscription {
   if (typeof entry !== "object") {
     return entry;
   }
-  checkOptions(`"subscriptions[${i}]"`, entry, ["name", "type", "from", "deadLetter"]);
-  const { deadLetter: _, ...subscription } = entry;
+  checkOptions(`"subscriptions[${i}]"`, entry, ["name", "type", "from", "deadLetter", "window"]);
+  const { deadLetter: _, window: __, ...subscription } = entry;
   return subscription;
 }
 

@@ -18,6 +18,7 @@ import type { Outage } from "./outage.ts";
 import type { PartitionConsumer, PartitionOptions } from "./partition/interfaces.ts";
 import { explainStartError, setStartPosition } from "./provisioning/start-position.ts";
 import type { TemporarySubscription } from "./provisioning/temporary-subscription.ts";
+import type { Windows } from "./window/windows.ts";
 
 /** How often a subscription checks whether its missing topic exists. */
 const missingPollMs = 500;
@@ -41,6 +42,7 @@ interface PartitionSetHost {
   readonly options: ResolvedSubscribeOptions;
   readonly temporary: TemporarySubscription | undefined;
   readonly policies: FailurePolicies;
+  readonly windows: Pick<Windows, "prepare"> | undefined;
   readonly dispatch: DispatchState;
   createConsumer(partition: number | undefined): PartitionConsumer;
 }
@@ -139,6 +141,10 @@ export class PartitionSet {
     return this.#consumers.map(({ consumer }) => consumer);
   }
 
+  count(): number {
+    return this.#consumers.length;
+  }
+
   /** Like `all`, without the added partitions that are being opened. */
   opened(): PartitionConsumer[] {
     return this.#consumers.flatMap(({ consumer, isAdding }) => (isAdding ? [] : consumer));
@@ -176,6 +182,7 @@ export class PartitionSet {
     await temporary?.claim(topic, signal);
     await setStartPosition(context.cluster, options, topic, signal);
     await this.#readPolicyWithAdmin(topic, signal);
+    await this.#host.windows?.prepare(partitionIndexOf(topic), signal);
     await consumer.open(signal).catch((error) => Promise.reject(explainStartError(options, error)));
   }
 
@@ -191,6 +198,7 @@ export class PartitionSet {
     const { topic } = consumer.status();
     try {
       await this.#readPolicyWithAdmin(topic, signal);
+      await this.#host.windows?.prepare(partitionIndexOf(topic), signal);
       await consumer.open(signal);
     } catch (error) {
       this.#openFailures ??= new Map();

@@ -8,6 +8,7 @@ import { ensureSubscriptions } from "../../provisioning/ensure-subscriptions.ts"
 import { internalsOf } from "../internals.ts";
 import { setMissingPolicies } from "./failure-policies.ts";
 import type { DeploymentClients, DesiredTopic, Inspection } from "./inspect-topic.ts";
+import { setWindows } from "./windows.ts";
 
 /** Creates what an inspected topic lacks. Returns a line for each change. */
 export async function applyPlan(clients: DeploymentClients, inspection: Inspection): Promise<string[]> {
@@ -39,11 +40,15 @@ export async function applyPlan(clients: DeploymentClients, inspection: Inspecti
     changes.push(existing ? `grew ${topic} to ${partitions} partitions` : `created ${topic}`);
   }
   await setMissingPolicies(admin, { ...plan, subscriptions });
+  const resized = await setWindows(admin, plan);
   await createSubscriptions(clients, { ...inspection, plan: { ...plan, subscriptions } });
   const isBound = await bindSubject(clients, plan);
 
   checkGrowth(growth, plan);
   changes.push(...added.map((name) => `created subscription ${name} of ${topic}`));
+  for (const name of resized.filter((name) => !added.includes(name))) {
+    changes.push(`set the window of subscription ${name} of ${topic} to ${plan.windows?.get(name)}`);
+  }
   if (existing && isBound) {
     changes.push(`attached ${schema?.subject} to ${topic}`);
   }

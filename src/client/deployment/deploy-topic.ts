@@ -18,7 +18,7 @@ import { type DesiredTopic, type Inspection, inspectTopic } from "./inspect-topi
 
 /** The result of {@link deployTopic}, as human-readable lines. */
 export interface Deployment {
-  /** What the call has created. Empty if everything existed. */
+  /** What the call has created or changed. Empty if everything was in place. */
   changes: string[];
   /** The subscriptions and partitions that the brokers have, but the definition does not. They are kept. */
   differences: string[];
@@ -78,8 +78,11 @@ function plansOf(definition: TopicDefinition<never, unknown>): { main: DesiredTo
   const { topic, schema, partitions, dispatch } = definition.producer;
   const consumers = Object.values(definition.consumers) as TopicConsumerOptions<unknown>[];
   const subscriptions = consumers.map(({ subscription, type, from }) => ({ name: subscription, type, from }));
+  const windows = new Map(
+    consumers.flatMap(({ subscription, window }) => (window === undefined ? [] : [[subscription, window] as const])),
+  );
   return {
-    main: { topic, schema, partitions, dispatch, intent: definition.intent, subscriptions },
+    main: { topic, schema, partitions, dispatch, intent: definition.intent, subscriptions, windows },
     deadLetters: consumers.flatMap(({ deadLetter }) => deadLetter ?? []),
   };
 }

@@ -19,6 +19,8 @@ export interface DesiredTopic {
   readonly dispatch: Dispatch;
   readonly intent?: Intent | undefined;
   readonly subscriptions: readonly ProducerSubscription[];
+  /** The explicit windows, by subscription name. */
+  readonly windows?: ReadonlyMap<string, number>;
 }
 
 export interface Inspection {

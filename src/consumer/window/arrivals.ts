@@ -1,0 +1,53 @@
+import { now } from "../../lib/time.ts";
+import { type Delivery, offsetOf } from "../delivery.ts";
+
+/** The number of recent messages that dominate the average size. */
+const sizeSamples = 16;
+const rateSampleMs = 1_000;
+
+/** What the messages of one partition reveal about their stream. */
+export class Arrivals {
+  count = 0;
+  /** The average size of recent messages. */
+  messageBytes = 0;
+  /** Whether any message has had a key. */
+  hasKeys = false;
+  /** The time from publishing the latest message to receiving it, plus the difference between the two clocks. */
+  latencyMs = 0;
+  #offset = Number.POSITIVE_INFINITY;
+  #step = 1;
+  #previousStep = 1;
+  #sampledAt: number = now();
+  #sampledCount = 0;
+
+  add({ message, bytes }: Delivery): void {
+    const offset = offsetOf(message);
+    this.count++;
+    this.messageBytes += (bytes - this.messageBytes) / Math.min(this.count, sizeSamples);
+    this.hasKeys ||= Boolean(message.routingKey);
+    this.latencyMs = Date.now() - message.publishTime;
+    this.#previousStep = this.#step;
+    this.#step = Math.max(1, offset - this.#offset);
+    this.#offset = offset;
+  }
+
+  /**
+   * Estimates the number of replicas from the offsets that went to the others. A single gap may be due to expired
+   * messages or a reconnection.
+   */
+  replicas(): number {
+    return Math.min(this.#step, this.#previousStep);
+  }
+
+  /** Returns the messages per second since the last result, or `undefined` if that was too recent. */
+  takeRate(): number | undefined {
+    const elapsedMs = now() - this.#sampledAt;
+    if (elapsedMs < rateSampleMs) {
+      return undefined;
+    }
+    const rate = (1_000 * (this.count - this.#sampledCount)) / elapsedMs;
+    this.#sampledAt = now();
+    this.#sampledCount = this.count;
+    return rate;
+  }
+}

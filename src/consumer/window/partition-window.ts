@@ -1,0 +1,266 @@
+import type { EventLog } from "../../events.ts";
+import type { LazyAbortController } from "../../lib/abort.ts";
+import { now } from "../../lib/time.ts";
+import { isSingleConsumer } from "../../wire/subscription-type.ts";
+import { defaultWindow } from "../../wire/window.ts";
+import type { Delivery, DeliverySource } from "../delivery.ts";
+import type { ReaderInfo } from "../dispatch/reader.ts";
+import type { FailurePolicies } from "../failure-policies.ts";
+import type { ResolvedSubscribeOptions } from "../options.ts";
+import { Arrivals } from "./arrivals.ts";
+import { ShortageDetector } from "./shortage.ts";
+import { type Demand, enlarge, isAutomatic, maxWindowBytes, shrink } from "./size.ts";
+import { warnOfOtherWindow, warnOfSmallWindow } from "./warnings.ts";
+import type { WindowCalls } from "./window-calls.ts";
+
+/** In messages per second. The default window allows this rate up to a round trip of 200 ms. */
+const minFastRate = 50;
+/** If a message waits longer for the reader, the reader limits the rate, and the window does not. */
+const maxFastWaitMs = 50;
+/** A consumer that holds a message for this long is busy. It cannot tell from its messages that replicas have joined. */
+const busyAfterMs = 1_000;
+/** The interval between repeated checks doubles within these limits. */
+const minIntervalMs = 2_000;
+const maxIntervalMs = 30_000;
+/** Keeps bursts of large and small messages from changing the window constantly. */
+const holdAfterShrinkMs = 60_000;
+
+/** The subscription that a window belongs to. */
+export interface WindowHost {
+  readonly events: Pick<EventLog, "warn">;
+  readonly options: Pick<ResolvedSubscribeOptions, "topic" | "subscription" | "type" | "window">;
+  readonly policies: Pick<FailurePolicies, "read" | "isRefused">;
+  readonly closing: LazyAbortController;
+  /** Returns the loop or `run` that is taking messages. */
+  reader(): ReaderInfo | undefined;
+  partitionCount(): number;
+}
+
+/** A partition's demand, as far as this consumer can see it. */
+interface Observation extends Demand {
+  /** The number of this partition's messages that the reader can handle concurrently. */
+  readonly capacity: number;
+  /** Whether the messages held exceed the bound on memory. */
+  readonly isOversized: boolean;
+}
+
+/**
+ * Keeps the broker's window for one partition at the size that the consumers need, or at the `window` option. Calls are
+ * made only when the messages suggest another size, or while the consumer is busy.
+ */
+export class PartitionWindow {
+  readonly arrivals: Arrivals = new Arrivals();
+  readonly #topicName: string;
+  readonly #calls: WindowCalls;
+  readonly #host: WindowHost;
+  readonly #shortage = new ShortageDetector();
+  /** The sizes for which a check has been made since the window last changed. */
+  readonly #checkedSizes = new Set<number>();
+  #source: DeliverySource | undefined;
+  /** The window, as last read or written. */
+  #size: number | undefined;
+  #isOperatorValue = false;
+  #isChecking = false;
+  #hasFailed = false;
+  #checkedAt = Number.NEGATIVE_INFINITY;
+  #checkedCount = 0;
+  #intervalMs = 0;
+  #shrunkAt = Number.NEGATIVE_INFINITY;
+  #hasWarned = false;
+
+  constructor(topicName: string, calls: WindowCalls, host: WindowHost) {
+    this.#topicName = topicName;
+    this.#calls = calls;
+    this.#host = host;
+  }
+
+  /** Stores the `window` option, unless an operator has set another value. */
+  async apply(size: number, signal: AbortSignal): Promise<void> {
+    this.#checkedSizes.add(size);
+    this.#hasFailed = !((await this.#read(signal)) && (this.#isOperatorValue || (await this.#write(size, signal))));
+    if (!this.#hasFailed && this.#size !== size) {
+      warnOfOtherWindow(this.#host, String(this.#size));
+    }
+  }
+
+  /** Called when the broker has forgotten a consumer. The subscription may be a new one, with the default window. */
+  forget(): void {
+    this.#size = undefined;
+    this.#isOperatorValue = false;
+    this.#checkedSizes.clear();
+  }
+
+  /** Called several times per second for a reliable partition, with the messages that the broker awaits from it. */
+  tick(source: DeliverySource, held: readonly Delivery[]): void {
+    if (!this.#source) {
+      this.#source = source;
+      this.#setSize(this.#size);
+    }
+    const reader = this.#host.reader();
+    const observation = this.#observe(reader, held);
+    if (this.#calls.isRefused()) {
+      this.#warnIfUnserved(source, observation, held);
+      return;
+    }
+    const size = this.#host.options.window ?? this.#choose(observation);
+    const isOtherSize = size !== this.#current();
+    const isBusy = held.some(({ deliveredAt }) => now() - deliveredAt >= busyAfterMs);
+    const isNew = isOtherSize && !this.#checkedSizes.has(size) && !this.#hasFailed;
+    const needsRepeat = isBusy || (isOtherSize && this.arrivals.count > this.#checkedCount);
+    if (!this.#isChecking && (isNew || (needsRepeat && now() - this.#checkedAt >= this.#intervalMs))) {
+      // Diagnostics and the limit on parked messages need the real size before the window appears to be full.
+      const mustRead = isOtherSize || 2 * held.length >= this.#current();
+      this.#checkedSizes.add(size);
+      void this.#host.closing.withSignal((signal) => this.#check(observation, mustRead, signal));
+    }
+  }
+
+  #current(): number {
+    return this.#size ?? defaultWindow;
+  }
+
+  #observe(reader: ReaderInfo | undefined, held: readonly Delivery[]): Observation {
+    const { arrivals } = this;
+    const replicas = isSingleConsumer(this.#host.options.type) ? 1 : arrivals.replicas();
+    const isSequential = reader?.order === "partition" || (reader?.order === "key" && !arrivals.hasKeys);
+    const capacity = reader ? (isSequential ? 1 : (reader.capacity ?? 1)) : 0;
+    const heldBytes = held.reduce((sum, { bytes }) => sum + bytes, 0);
+    const isOversized = heldBytes > maxWindowBytes;
+    const isWaiting = ({ attempts, deliveredAt }: Delivery) => attempts === 0 && now() - deliveredAt >= maxFastWaitMs;
+    const isFull = held.length > 0 && (held.length + 1) * replicas > this.#current();
+    return {
+      capacity,
+      slots: capacity * replicas,
+      partitions: this.#host.partitionCount(),
+      isStarved: isFull && !isSequential && reader?.hasIdleSlot?.() === true,
+      isFast: (arrivals.takeRate() ?? 0) * replicas >= minFastRate && reader !== undefined && !held.some(isWaiting),
+      messageBytes: isOversized ? heldBytes / held.length : arrivals.messageBytes,
+      isOversized,
+    };
+  }
+
+  #choose(observation: Observation): number {
+    if (observation.isOversized) {
+      // So many bytes may also be the first sign of a window that another process has enlarged.
+      return shrink(this.#size ?? Number.POSITIVE_INFINITY, observation);
+    }
+    return now() - this.#shrunkAt < holdAfterShrinkMs ? this.#current() : enlarge(this.#current(), observation);
+  }
+
+  async #check(observation: Observation, mustRead: boolean, signal: AbortSignal): Promise<void> {
+    const { window } = this.#host.options;
+    this.#isChecking = true;
+    if (window === undefined) {
+      this.#hasFailed = !(await this.#resize(observation, mustRead, signal));
+    } else if (mustRead) {
+      await this.apply(window, signal);
+    }
+    this.#isChecking = false;
+    const wasQuiet = now() - this.#checkedAt > 2 * maxIntervalMs;
+    this.#intervalMs = wasQuiet ? minIntervalMs : Math.min(2 * this.#intervalMs, maxIntervalMs);
+    this.#checkedAt = now();
+    this.#checkedCount = this.arrivals.count;
+  }
+
+  /** Resolves with `false` if a call has failed. */
+  async #resize(observation: Observation, mustRead: boolean, signal: AbortSignal): Promise<boolean> {
+    if (mustRead && !(await this.#read(signal))) {
+      return false;
+    }
+    if (this.#isOperatorValue) {
+      return true;
+    }
+    const demand = await this.#confirm(observation, signal);
+    if (!demand) {
+      return false;
+    }
+    const previous = this.#current();
+    const size = this.#choose(demand);
+    if (size === previous) {
+      return true;
+    }
+    if (!mustRead) {
+      return this.#resize(observation, true, signal);
+    }
+    if (size < previous) {
+      this.#shrunkAt = now();
+    }
+    return this.#write(size, signal);
+  }
+
+  /** Replaces the estimates of an observation with what the broker knows. Resolves with `undefined` if a call has failed. */
+  async #confirm(observation: Observation, signal: AbortSignal): Promise<Observation | undefined> {
+    const { type } = this.#host.options;
+    const { capacity, slots, isOversized } = observation;
+    if (isSingleConsumer(type) || isOversized || capacity === 0) {
+      return observation;
+    }
+    const [consumers, isFast] = await Promise.all([
+      this.#calls.countConsumers(signal),
+      // The window outlasts a fast phase. If jobs become slow, one replica would keep a backlog that it cannot return.
+      observation.isFast && (type !== "shared" || this.#canHandBack()),
+    ]);
+    // The gaps between a key-shared consumer's offsets depend on the keys.
+    const estimate = type === "shared" ? slots : capacity;
+    return isFast === undefined
+      ? undefined
+      : { ...observation, slots: consumers ? capacity * consumers : estimate, isFast };
+  }
+
+  /** Resolves with `undefined` if the call has failed. */
+  async #canHandBack(): Promise<boolean | undefined> {
+    const { policies } = this.#host;
+    const policy = await policies.read(this.#topicName, maxIntervalMs);
+    if (policies.isRefused(this.#topicName)) {
+      return false;
+    }
+    return policy && policy.maxRedeliveryCount >= 1 && policy.baseRedeliveryDelayMs <= 1_000;
+  }
+
+  async #read(signal: AbortSignal): Promise<boolean> {
+    const result = await this.#calls.read(signal);
+    if (result) {
+      this.#isOperatorValue = !isAutomatic(result.stored);
+      this.#setSize(result.stored ?? defaultWindow);
+    }
+    return result !== undefined;
+  }
+
+  async #write(size: number, signal: AbortSignal): Promise<boolean> {
+    const isWritten = size === this.#size || (await this.#calls.write(size, signal)) !== undefined;
+    if (isWritten) {
+      this.#setSize(size);
+    }
+    return isWritten;
+  }
+
+  #setSize(size: number | undefined): void {
+    if (size !== this.#size && this.#size !== undefined) {
+      this.#checkedSizes.clear();
+    }
+    this.#size = size;
+    if (size !== undefined) {
+      this.#source?.setWindowSize(size);
+    }
+  }
+
+  #warnIfUnserved(source: DeliverySource, observation: Observation, held: readonly Delivery[]): void {
+    const { window } = this.#host.options;
+    const { capacity, slots } = observation;
+    // More messages than the default allows show that an operator has chosen the window.
+    const isDefault = source.windowSize() === defaultWindow && (window === undefined || window > defaultWindow);
+    // Messages that wait for their key do not need more slots.
+    const isMostlyStarted = 2 * held.filter(({ attempts }) => attempts > 0).length > held.length;
+    const isStarved = isDefault && observation.isStarved && capacity > 1 && slots > defaultWindow && isMostlyStarted;
+    if (this.#hasWarned) {
+      return;
+    }
+    if (window !== undefined && held.length > window) {
+      this.#hasWarned = true;
+      warnOfOtherWindow(this.#host, "larger");
+    } else if (this.#shortage.sample(isStarved, held, this.arrivals.latencyMs)) {
+      this.#hasWarned = true;
+      warnOfSmallWindow(this.#host, capacity);
+    }
+  }
+}
