@@ -3,6 +3,7 @@ import { getSchema, getTopicSchemaConfig, listVersions } from "../../gen/danube_
 import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
 import { memoize } from "../lib/memoize.ts";
 import { sanitizeText } from "../lib/safe-text.ts";
+import { readOriginalKey } from "../replay/original-key.ts";
 import type { ReplayConnection } from "../replay/republisher.ts";
 import { customIdAttribute } from "../wire/deduplication-id.ts";
 import type { OwnedPartition } from "./owners.ts";
@@ -25,6 +26,7 @@ export function createReplayConnection(
   return {
     describe: async () => ({ partitions, dispatch }),
     hasSubscription,
+    findKey: (original) => readOriginalKey(ownerOf(original.name).invoke, original),
     async send({ topic, partition, id, key, bytes, attributes, schema }) {
       const topicName = brokerTopicName(topic, partition);
       const { producerId } = await register(topicName);

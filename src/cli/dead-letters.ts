@@ -17,11 +17,12 @@ const replay: WithSummary<Command> = {
   ...defineCommand({
     name: "dead-letters replay",
     arguments: ["DEAD_LETTER_TOPIC"],
-    description: `Republish the dead letters that consumers with the "deadLetter" option have written, and remove them. Each message keeps its payload, key, attributes, schema and ID. Only the subscription that failed handles it again, but other client libraries receive it too.
+    description: `Republish the dead letters that consumers or brokers have written, and remove them. Each message keeps its payload, key, attributes, schema and ID. Only the subscription that failed handles it again, but other client libraries receive it too.
 
 A dead letter stays if its subscription is not found, if its message fails again, or if its original topic is non-reliable and --consumers-running is not set. The command ends when there has been nothing to replay for 5 s, or after one minute. It exits with 1 if dead letters remain, or if the topic is not a dead-letter topic.
 
-  danube-js dead-letters replay /default/dead-orders`,
+  danube-js dead-letters replay /default/dead-orders
+  danube-js dead-letters replay /default/jobs-dlq`,
     options: {
       "all-subscriptions": {
         type: "boolean",

@@ -1,11 +1,15 @@
+import { isUnavailableFeature, queryOwner } from "../cluster/operations/admin-query.ts";
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
 import { createPassThroughCodec } from "../consumer/dead-letters/letter-topic.ts";
 import { memoize } from "../lib/memoize.ts";
 import type { Producer } from "../producer/types.ts";
 import { hasSubscription } from "../provisioning/has-subscription.ts";
+import { readOriginalKey } from "../replay/original-key.ts";
 import type { ReplayConnection } from "../replay/republisher.ts";
 import type { Danube } from "./danube.ts";
 import { internalsOf } from "./internals.ts";
+
+const keyFeature = { name: "restoring a key", alternative: "the message is replayed without it" };
 
 /** Connects one `replayDeadLetters` call through the client's producers. It sends one message at a time. */
 export function createReplayConnection(danube: Danube): ReplayConnection & { close(): Promise<unknown> } {
@@ -13,6 +17,8 @@ export function createReplayConnection(danube: Danube): ReplayConnection & { clo
   const { cluster, closing } = currentScope();
   const limits = { timeoutMs: defaults.createTimeoutMs, closing };
   const producers: Producer<Uint8Array>[] = [];
+  /** The topics and partitions whose stored messages this client may not read. */
+  const unreadable = new Set<string>();
   let currentPartition = 0;
 
   const producerFor = memoize(async (topic: string, schemaId: bigint | undefined, version: number | undefined) => {
@@ -29,6 +35,15 @@ export function createReplayConnection(danube: Danube): ReplayConnection & { clo
       runWithTimeout(cluster, { ...limits, name: `find subscription ${subscription} of ${topic}` }, (signal) =>
         hasSubscription(cluster, topic, subscription, signal),
       ),
+    async findKey(original) {
+      const { name } = original;
+      if (unreadable.has(name)) {
+        return undefined;
+      }
+      return runWithTimeout(cluster, { ...limits, name: `read a key from ${name}` }, (signal) =>
+        queryOwner(cluster, keyFeature, name, signal, (query) => readOriginalKey(query, original)),
+      ).catch((error) => (isUnavailableFeature(error) ? void unreadable.add(name) : Promise.reject(error)));
+    },
     async send({ topic, partition = 0, id, key, bytes, attributes, schema }) {
       const { send } = await producerFor(topic, schema?.schemaId, schema?.version);
       currentPartition = partition;

@@ -15,6 +15,7 @@ import {
   type OriginalMessage,
   type ReplayConnection,
 } from "../replay/republisher.ts";
+import { isBrokerDeadLetter } from "../wire/broker-copies.ts";
 import { filterAttributesFor } from "../wire/control-attributes.ts";
 import { recipientAttribute } from "../wire/replay-recipient.ts";
 import { checkDeadLetterSubscription } from "./check-dead-letter-subscription.ts";
@@ -34,7 +35,7 @@ export interface ReplayDeadLettersOptions {
    */
   consumersRunning?: boolean | undefined;
   /**
-   * Replays even if the topic's `dead-letters` subscription is not found, and creates it if it is missing. After the
+   * Replays even if the topic's `dead-letters` subscription is not found, and creates it at the first stored message if it is missing. After the
    * topic has moved, it is found only with `ManageTopic`. Default: `false`.
    */
   skipTopicCheck?: boolean | undefined;
@@ -72,6 +73,9 @@ const maxRuns = 10;
  * attributes, schema and `id`. Only the subscription that failed handles a message again, although other client
  * libraries receive it too. A dead letter is removed only after it has been republished, so a crash loses none.
  *
+ * It also replays the dead letters that brokers write under a failure policy. Those keep their key only if the client
+ * has `ManageTopic` and `ReadPayload` on the original topic.
+ *
  * Resolves when there has been nothing to replay for 5 s, or after one minute. Requires `Lookup`, `Produce` and
  * `Consume` on the dead-letter topic and the original topics.
  *
@@ -79,7 +83,7 @@ const maxRuns = 10;
  *
  * - `DISPATCH_MISMATCH` if an original topic is not known to be reliable, unless `consumersRunning` is set. Its dead
  *   letters stay, and those of other topics are replayed first.
- * - `TOPIC_CONFLICT` if `topic` has no `dead-letters` subscription, or if none of its messages is a dead letter.
+ * - `TOPIC_CONFLICT` if `topic` has no `dead-letters` subscription and is not a broker's dead-letter topic, or if none of its messages is a dead letter.
  * - `TOPIC_NOT_FOUND` if a topic is missing, or `SCHEMA_NOT_FOUND` if a dead letter's Avro schema version has been
  *   deleted. That dead letter and newer ones stay.
  *
@@ -139,7 +143,8 @@ export async function replayDeadLetters(
   if (!skipTopicCheck) {
     await checkDeadLetterSubscription(danube, topic, signal);
   }
-  const letters = await danube.subscribe({ topic, subscription: deadLetterSubscription, signal });
+  // Brokers write their dead letters without creating the subscription.
+  const letters = await danube.subscribe({ topic, subscription: deadLetterSubscription, from: "beginning", signal });
   const stop = new AbortController();
   const stopListening = onAbort(signal, () => stop.abort());
   const waitForIdle = () => delay(() => stop.abort(), idleMs);
@@ -155,7 +160,11 @@ export async function replayDeadLetters(
         letter.nack({ delayMs: timeLimitMs });
       } else if (deadLetter) {
         cancelIdle();
-        await replay(letter, { ...deadLetter, key, bytes }, runs);
+        await replay(
+          letter,
+          { ...deadLetter, key, bytes, isBrokerWritten: isBrokerDeadLetter(letter.attributes) },
+          runs,
+        );
         cancelIdle = waitForIdle();
       } else {
         hasRemoved = true;
@@ -204,7 +213,8 @@ function combineRefusals(refusals: DanubeError[], { replayed, kept }: ReplayDead
 
 /** Equal for dead letters whose replays would be identical. An ID is not enough, because a correction can reuse it. */
 function fingerprintOf(letter: Message, original: OriginalMessage, allSubscriptions: boolean): string {
-  const { topic, subscription, id = letter.id, key, bytes, schema, attributes } = original;
+  const { topic, partition, offset, subscription, key, bytes, schema, attributes } = original;
+  const id = original.id ?? (original.isBrokerWritten ? [partition, offset] : letter.id);
   const recipient = allSubscriptions ? undefined : subscription;
   // The hash only has to tell apart payloads that agree in everything else.
   const payload = hashModulo(bytes, Number.MAX_SAFE_INTEGER);

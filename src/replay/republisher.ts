@@ -10,6 +10,7 @@ import { memoize } from "../lib/memoize.ts";
 import { randomUuid } from "../lib/random-uuid.ts";
 import type { SchemaTag } from "../schema/encode.ts";
 import { recipientAttribute } from "../wire/replay-recipient.ts";
+import type { StoredOriginal } from "./original-key.ts";
 import { createSchemaSelector, type SchemaQueries } from "./schema-selector.ts";
 
 /** The original of a dead letter, as far as it is known. */
@@ -17,7 +18,10 @@ export interface OriginalMessage {
   /** Without the partition suffix. */
   readonly topic: string;
   readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
   readonly subscription: string;
+  /** A broker's dead letter has no key and no schema, and its `id` is unproven. */
+  readonly isBrokerWritten: boolean;
   readonly id?: string | undefined;
   readonly key: string | undefined;
   readonly bytes: Uint8Array;
@@ -26,7 +30,7 @@ export interface OriginalMessage {
 }
 
 /** A message that is sent as it is, with `id` as its `deduplicationId`. */
-type RawMessage = Omit<OriginalMessage, "subscription"> & { readonly id: string };
+type RawMessage = Omit<OriginalMessage, "subscription" | "isBrokerWritten"> & { readonly id: string };
 
 /** How a replay reaches the brokers. */
 export interface ReplayConnection {
@@ -34,6 +38,8 @@ export interface ReplayConnection {
   describe(topic: string): Promise<{ readonly partitions: number; readonly dispatch: Dispatch }>;
   /** Whether the topic or partition `name` has the subscription. */
   hasSubscription(name: string, subscription: string): Promise<boolean>;
+  /** See `readOriginalKey`. */
+  findKey(original: StoredOriginal): Promise<string | undefined>;
   send(message: RawMessage): Promise<unknown>;
   readonly schemas: SchemaQueries;
   warnOfSchema(message: string): void;
@@ -59,22 +65,38 @@ export function createRepublisher(
   const describe = memoize(connection.describe);
   const hasSubscription = memoize(connection.hasSubscription);
   const selectSchema = createSchemaSelector(connection.schemas, connection.warnOfSchema);
+  /** The payload hashes of the brokers' dead letters, by topic and ID. */
+  const payloadsById = new Map<string, number>();
+
+  /** Another client may have copied one ID to several messages, of which consumers would then handle only one. */
+  function originalIdOf({ topic, id, bytes, isBrokerWritten }: OriginalMessage): string | undefined {
+    if (!isBrokerWritten || id === undefined) {
+      return id;
+    }
+    const hash = hashModulo(bytes, Number.MAX_SAFE_INTEGER);
+    const firstHash = payloadsById.get(`${topic} ${id}`) ?? hash;
+    payloadsById.set(`${topic} ${id}`, firstHash);
+    return hash === firstHash ? id : undefined;
+  }
 
   return async (message) => {
-    const { topic, subscription } = message;
+    const { topic, subscription, offset, bytes } = message;
     const { partitions, dispatch } = await describe(topic);
     const partition = selectPartition(message, partitions);
     if (dispatch !== "reliable" && !consumersRunning) {
       return notRetainedError(message);
     }
-    if (!allSubscriptions && !(await hasSubscription(brokerTopicName(topic, partition), subscription))) {
+    const name = brokerTopicName(topic, partition);
+    if (!allSubscriptions && !(await hasSubscription(name, subscription))) {
       return missingSubscriptionError(message);
     }
     const schema = await selectSchema(message);
+    const isStored = message.isBrokerWritten && dispatch === "reliable" && offset !== undefined;
+    const key = message.key ?? (isStored ? await connection.findKey({ name, offset, bytes }) : undefined);
     // Consumers remember an application's ID only after a success, so the subscription that failed handles it.
-    const id = (keepIds ? message.id : undefined) ?? randomUuid();
+    const id = (keepIds ? originalIdOf(message) : undefined) ?? randomUuid();
     const attributes = { ...message.attributes, ...(!allSubscriptions && recipientAttribute(topic, id, subscription)) };
-    await connection.send({ ...message, partition, id, attributes, schema });
+    await connection.send({ ...message, partition, id, key, attributes, schema });
     return undefined;
   };
 }

@@ -13,6 +13,7 @@ export interface SchemaQueries {
 type SchemaSelector = (message: {
   readonly topic: string;
   readonly id?: string | undefined;
+  readonly isBrokerWritten: boolean;
   readonly schema?: SchemaTag | undefined;
 }) => Promise<SchemaTag | undefined>;
 
@@ -54,11 +55,11 @@ export function createSchemaSelector(schemas: SchemaQueries, warn: (message: str
     return undefined;
   });
 
-  return async ({ topic, id, schema }) => {
+  return async ({ topic, id, isBrokerWritten, schema }) => {
     if (schema) {
       return keepUnlessDeleted(schema.schemaId, schema.version);
     }
-    // A writer that records the ID also records the schema, so that message had none. Brokers record neither.
-    return id === undefined ? inferFromTopic(topic) : undefined;
+    // A client that records the ID also records the schema, so that message had none.
+    return isBrokerWritten || id === undefined ? inferFromTopic(topic) : undefined;
   };
 }

@@ -159,6 +159,34 @@ const cases: Case[] = [
     },
   },
   {
+    name: "each intent gives the subscriptions of a partition the policy that deployTopic writes",
+    async run(context) {
+      const { topics, subscriptions } = context.admin();
+      for (const [intent, maxRedeliveryCount, baseRedeliveryDelayMs] of [
+        ["event_stream", 3, 500],
+        ["task_queue", 5, 1_000],
+        ["audit_log", 10, 500],
+      ] as const) {
+        const [topic, subscription] = [context.topic(intent), context.subscription()];
+        await topics.create(topic, { intent, partitions: 1 });
+        await context.connect().subscribe({ topic, subscription });
+        equal((await topics.describe(topic)).intent, intent);
+        const deadLetterTopic = intent === "audit_log" ? undefined : `${topic}-part-0-dlq`;
+        const policy = () => subscriptions.failurePolicy(topic, subscription);
+        await eventually(async () => (await policy()) !== undefined, true, "a policy");
+        equal(await policy(), {
+          ackTimeoutMs: 30_000,
+          maxRedeliveryCount,
+          baseRedeliveryDelayMs,
+          maxRedeliveryDelayMs: 60_000,
+          backoffStrategy: "exponential",
+          poisonPolicy: deadLetterTopic ? "dead-letter" : "block",
+          deadLetterTopic,
+        });
+      }
+    },
+  },
+  {
     name: "a base name is described as non-reliable, and has no log",
     async run(context) {
       const topic = context.topic("base");

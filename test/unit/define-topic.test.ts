@@ -29,11 +29,28 @@ test("with create: false, nothing creates the topic or lists its subscriptions",
   expect(consumers.mail).toEqual({ topic, schema, subscription: "mail", type: "exclusive" });
 });
 
+test("the intent realtime makes a topic non-reliable", () => {
+  const { producer } = defineTopic({ topic, intent: "realtime" });
+  expect(producer).toMatchObject({ dispatch: "non-reliable", create: { intent: "realtime" } });
+});
+
+test.each([{ intent: "fast" }, { intent: "task_queue", create: { dispatch: "reliable" } }])(
+  "subscribe rejects %j",
+  async (options) => {
+    await using danube = connect("http://127.0.0.1:1");
+    await expect(danube.subscribe({ topic, subscription: "s", ...(options as object) })).rejects.toThrow(
+      '"intent" must',
+    );
+  },
+);
+
 test.each<[object, string]>([
   [{ topic: "new orders" }, "topic"],
   [{ schema: {} }, '"schema"'],
   [{ partitions: 0 }, '"partitions"'],
   [{ dispatch: "durable" }, '"dispatch"'],
+  [{ intent: "fast" }, '"intent"'],
+  [{ intent: "task_queue", dispatch: "non-reliable" }, '"dispatch" conflicts with intent'],
   [{ create: { intent: "realtime" } }, '"create"'],
   [{ subscriptions: "billing" }, '"subscriptions" must be an array'],
   [{ subscriptions: ["billing"] }, 'write { name: "billing" }'],
@@ -51,7 +68,7 @@ test.each<[object, string]>([
 
 test.each([
   { dispatch: "non-reliable", subscriptions: [] },
-  { intent: "task_queue", subscriptions: [] },
+  { intent: "realtime", subscriptions: [] },
   { dispatch: "reliable", subscriptions: ["mail"] },
 ])("subscribe rejects create: %j", async (create) => {
   await using danube = connect("http://127.0.0.1:1");

@@ -1,6 +1,7 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
 import type { LogEntry } from "../consumers/stored-message.ts";
+import { brokerProducer } from "../topics/dead-letters.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { checkOwner, checkReadable } from "./routing.ts";
 
@@ -93,7 +94,7 @@ export function registerStoredMessages(router: ConnectRouter, options: AdminServ
         .filter(isRequested)
         .slice(0, Math.min(maxMessages || 100, 1_000));
       for (const { message } of deadLetters) {
-        const { payload, routingKey: key, producerName: producer, schemaId, schemaVersion } = message;
+        const { payload, routingKey: key, schemaId, schemaVersion } = message;
         const attributes = {
           ...Object.fromEntries(
             Object.entries(message.attributes).filter(([name]) => !deadLetterAttributePattern.test(name)),
@@ -102,7 +103,7 @@ export function registerStoredMessages(router: ConnectRouter, options: AdminServ
           "x-danube-replayed-subscription": subscription,
         };
         const keyAndSchema = faults.has("replay-drops-key-and-schema") ? {} : { key, schemaId, schemaVersion };
-        await clusterContext.publish(topic, payload, { attributes, producer, ...keyAndSchema });
+        await clusterContext.publish(topic, payload, { attributes, producer: brokerProducer, ...keyAndSchema });
       }
       const counts = {
         replayedCount: deadLetters.length,

@@ -10,6 +10,9 @@ import type { ClusterContext } from "../state/cluster-context.ts";
 import type { TopicRecord } from "../state/metadata.ts";
 import { addTopic } from "./topic-record.ts";
 
+/** Brokers publish dead letters and replays through a producer of their own. */
+export const brokerProducer = "broker-replicator-1-0";
+
 /**
  * Dead-letters a message that has exhausted its delivery attempts, creating the dead-letter topic if necessary. Returns
  * `false` if that topic cannot be created or is non-reliable. As on real brokers, the routing key is not preserved.
@@ -36,7 +39,7 @@ export function publishDeadLetter(
     "x-delivery-attempt": String(deliveries),
     ...(reason !== undefined && { "x-failure-reason": reason }),
   };
-  void clusterContext.publish(topic, message.payload, { attributes });
+  void clusterContext.publish(topic, message.payload, { attributes, producer: brokerProducer });
   return true;
 }
 

@@ -1,4 +1,6 @@
+import { type StreamMessage, ConsumerRequest_SubscriptionType as Type } from "../../../gen/danube/danube_api_pb.ts";
 import { numberedTexts, take, textsOf } from "../../support/collect.ts";
+import { subscriber } from "../../support/grpc-consumers.ts";
 import { equal } from "../assert.ts";
 import type { Case } from "../fixture.ts";
 
@@ -42,6 +44,49 @@ export const deadLetterCases: Case[] = [
       });
       await send("good");
       equal(textsOf(await take(next, 1)), ["good"]);
+    },
+  },
+  {
+    name: "a message keeps its ID when the broker replays its own dead letter, and then the client's",
+    needsAdmin: true,
+    knowsBrokers: true,
+    async run(context) {
+      const [topic, subscription] = [context.topic("jobs"), context.subscription()];
+      const deadLetterTopic = `${topic}-dlq`;
+      const danube = context.connect();
+      const { send } = await danube.createProducer({ topic, create: { intent: "task_queue" } });
+      const policy = { maxRedeliveryCount: 0, poisonPolicy: "dead-letter", deadLetterTopic } as const;
+      await context.admin().subscriptions.setFailurePolicy(topic, subscription, policy);
+      const letters = await danube.subscribe({
+        topic: deadLetterTopic,
+        subscription,
+        create: { dispatch: "reliable" },
+      });
+      const other = await subscriber({
+        topic,
+        subscription,
+        type: Type.Shared,
+        over: await context.connectToOwner(topic),
+      });
+      const stream = other.receive();
+      const { id } = await send("job", { key: "k" });
+      await other.nack((await stream.count(1))[0] as StreamMessage);
+      const [letter] = await take(letters, 1);
+      equal(
+        [letter?.deadLetter?.id, letter?.key, letter?.attributes["x-poison-policy"]],
+        [id, undefined, "dead_letter"],
+      );
+      await other.close();
+
+      // Only the owner of the dead-letter topic replays it.
+      const [[owner] = []] = await context.findOwners([deadLetterTopic]);
+      const jobs = await danube.subscribe({ topic, subscription });
+      const ids: string[] = [];
+      for (const startOffset of [0n, 1n]) {
+        await context.plainAdmin(owner).replayDlq({ topic, subscription, startOffset });
+        await jobs.run((message) => Promise.reject(ids.push(message.id)), { limit: 1, retries: 0 });
+      }
+      equal([ids, jobs.status().deadLettered], [[id, id], 2]);
     },
   },
 ];

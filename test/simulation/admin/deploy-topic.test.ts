@@ -207,3 +207,66 @@ scenario("rejects invalid arguments", async (sim) => {
     await expect(deploy(danube, admin, definition)).rejects.toThrow('"definition" must be the result of defineTopic()');
   }
 });
+
+describe("intents", () => {
+  const partition = (index: number) => `${topic}-part-${index}`;
+
+  scenario.each(["event_stream", "task_queue", "audit_log"] as const)(
+    "%s gives each partition the policy that a broker would",
+    async (sim, intent) => {
+      const { admin, danube, deploy } = await start(sim);
+      await deploy({ intent, subscriptions: [mail] });
+      await danube.subscribe({ topic, subscription: "other" });
+      for (const name of [partition(0), partition(1)]) {
+        const { failurePolicy } = admin.subscriptions;
+        expect(await failurePolicy(name, "mail")).toEqual(await failurePolicy(name, "other"));
+      }
+      expect(await admin.topics.describe(topic)).toMatchObject({ intent });
+      expect((await deploy({ intent, subscriptions: [mail] })).changes).toEqual([]);
+    },
+  );
+
+  scenario("a topic keeps an intent that its definition lacks, and passes it to new partitions", async (sim) => {
+    const { admin, deploy } = await start(sim, { faults: "0.23", brokers: 3 });
+    await admin.namespaces.create("shop");
+    await admin.topics.create(topic, { intent: "task_queue", partitions: 1 });
+    const policy = {
+      maxRedeliveryCount: 7,
+      poisonPolicy: "dead-letter",
+      deadLetterTopic: `${partition(0)}-dlq`,
+    } as const;
+    await admin.subscriptions.setFailurePolicy(topic, "billing", policy);
+    // On a topic with an intent, only an operator stores the brokers' default.
+    await admin.subscriptions.setFailurePolicy(topic, "mail", {});
+    await deploy({ subscriptions: [billing, mail] });
+    const { failurePolicy, list } = admin.subscriptions;
+    const deadLetterTopic = `${partition(1)}-dlq`;
+    expect(await failurePolicy(partition(1), "billing")).toMatchObject({ ...policy, deadLetterTopic });
+    expect(await failurePolicy(partition(1), "mail")).toMatchObject({ maxRedeliveryCount: 5, poisonPolicy: "block" });
+    expect(await admin.topics.describe(partition(1))).toMatchObject({ intent: "task_queue" });
+    expect(await list(deadLetterTopic)).toEqual(["dead-letters"]);
+  });
+
+  scenario.each([undefined, "audit_log"] as const)("rejects a topic with the intent %s", async (sim, intent) => {
+    const { cluster, deploy } = await start(sim);
+    await deploy({ intent });
+    const before = cluster.topics().length;
+    await expect(deploy({ intent: "task_queue", partitions: 3 })).rejects.toMatchObject({ code: "TOPIC_CONFLICT" });
+    expect(cluster.topics()).toHaveLength(before);
+  });
+
+  scenario.each(["producer", "lazy producer", "consumer"])("a %s creates the topic with it", async (sim, creator) => {
+    const { app, admin, danube } = await start(sim);
+    const subscriptions = [{ name: "a" }, { name: "b" }] as const;
+    const jobs = app.modules.defineTopic({ topic: "jobs", intent: "task_queue", partitions: 2, subscriptions });
+    if (creator === "consumer") {
+      await danube.subscribe(jobs.consumers.a);
+    } else if (creator === "producer") {
+      await danube.createProducer(jobs.producer);
+    } else {
+      await app.modules.lazyProducer(danube, jobs.producer).send("job");
+    }
+    const policy = await admin.subscriptions.failurePolicy("/default/jobs-part-1", "b");
+    expect(policy?.deadLetterTopic).toBe("/default/jobs-part-1-dlq");
+  });
+});
