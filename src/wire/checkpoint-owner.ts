@@ -29,7 +29,7 @@ export function checkpointAttributes(checkpoint: string, owner: string): Record<
 }
 
 /** Returns the 32-bit FNV-1a hash of an ASCII string, in hexadecimal. */
-function hashOf(text: string): string {
+export function hashOf(text: string): string {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) {
     hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

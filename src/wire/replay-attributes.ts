@@ -1,6 +1,7 @@
 import { attribute, deadLetterAttribute, originalAttributes } from "./attributes.ts";
 import { checkpointAttributes, checkpointOwner, ownerName } from "./checkpoint-owner.ts";
 import { filterAttributesFor } from "./control-attributes.ts";
+import { takeCrashRecord } from "./crash-record.ts";
 
 /**
  * Returns the attributes with which a dead letter is republished. Its checkpoint belongs to the subscription that
@@ -9,10 +10,12 @@ import { filterAttributesFor } from "./control-attributes.ts";
 export function replayAttributes(deadLetter: Readonly<Record<string, string>>): Record<string, string> {
   const attributes = filterAttributesFor("replay", originalAttributes(deadLetter));
   const { [deadLetterAttribute.topic]: topic, [deadLetterAttribute.subscription]: subscription } = deadLetter;
-  const checkpoint = deadLetter[attribute.checkpoint];
+  // A broker copies the crash record into its dead letters.
+  takeCrashRecord(attributes);
+  const checkpoint = attributes[attribute.checkpoint];
   if (checkpoint === undefined || topic === undefined || subscription === undefined) {
     return attributes;
   }
-  const owner = checkpointOwner(deadLetter) ?? ownerName(topic, subscription);
+  const owner = checkpointOwner(attributes) ?? ownerName(topic, subscription);
   return { ...attributes, ...checkpointAttributes(checkpoint, owner) };
 }

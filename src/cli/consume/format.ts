@@ -8,7 +8,17 @@ import { type Payload, tryDecodeUtf8 } from "./payload.ts";
 /** The parts of a message that can be printed. */
 export type PrintedMessage = Pick<
   Message<Payload>,
-  "id" | "topic" | "partition" | "offset" | "publishedAt" | "producer" | "key" | "attributes" | "bytes" | "payload"
+  | "id"
+  | "topic"
+  | "partition"
+  | "offset"
+  | "publishedAt"
+  | "producer"
+  | "key"
+  | "attributes"
+  | "deliveryCount"
+  | "bytes"
+  | "payload"
 >;
 
 /** Formats a message for output. */
@@ -95,6 +105,7 @@ export function formatOfficialJsonLine({
   producer,
   key,
   attributes,
+  deliveryCount,
   payload,
 }: PrintedMessage): Uint8Array {
   const name = brokerTopicName(topic, partition);
@@ -105,6 +116,7 @@ export function formatOfficialJsonLine({
     publish_time: publishedAt.getTime(),
     producer_name: producer,
     routing_key: key ?? null,
+    delivery_count: deliveryCount,
   };
   return Buffer.from(
     `${JSON.stringify({ ...metadata, attributes, payload: tryDecodeUtf8(payload) ?? `[Binary ${payload.length} bytes]` })}\n`,

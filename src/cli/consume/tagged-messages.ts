@@ -22,7 +22,9 @@ export function createTagDecoder(
   const load = memoize(async (schemaId: bigint, version: number | undefined) =>
     decodingOf(await schemas.get(schemaId, version).catch(stopUnlessMissing), options),
   );
-  return async ({ id, topic, partition, offset, publishedAt, producer, key, attributes, bytes, schema: tag }) => {
+  return async (message) => {
+    const { id, topic, partition, offset, publishedAt, producer, key, attributes, deliveryCount, bytes } = message;
+    const tag = message.schema;
     if (!tag) {
       const problem = `${topic} has no schema, and message ${id} has no schema ID`;
       throw new DanubeError("SCHEMA_NOT_FOUND", `${problem}; run \`${cliName} schema attach\` to attach one`);
@@ -31,7 +33,19 @@ export function createTagDecoder(
     try {
       const payload = schema?.decode?.(bytes) ?? bytes;
       return {
-        message: { id, topic, partition, offset, publishedAt, producer, key, attributes, bytes, payload },
+        message: {
+          id,
+          topic,
+          partition,
+          offset,
+          publishedAt,
+          producer,
+          key,
+          attributes,
+          deliveryCount,
+          bytes,
+          payload,
+        },
         isJson,
       };
     } catch (cause) {

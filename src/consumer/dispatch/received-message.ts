@@ -48,6 +48,7 @@ export class ReceivedMessage<T> implements Message<T> {
   readonly producer: string;
   readonly publishedAt: Date;
   readonly attempt: number;
+  readonly deliveryCount: number;
   readonly deadLetter: DeadLetter | undefined;
   declare readonly checkpoint?: Contents;
   readonly bytes: Uint8Array;
@@ -66,6 +67,7 @@ export class ReceivedMessage<T> implements Message<T> {
     this.producer = message.producerName;
     this.publishedAt = new Date(message.publishTime);
     this.attempt = delivery.attempts;
+    this.deliveryCount = message.deliveryCount;
     this.deadLetter = readDeadLetter(message);
     this.bytes = copyBytes(message.payload);
     const checkpoint = checkpointOf(delivery);
@@ -123,8 +125,9 @@ export class ReceivedMessage<T> implements Message<T> {
 
   /** Serializes the payload as text if it is valid UTF-8, otherwise as base64. */
   toJSON(): object {
-    const { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, bytes } = this;
-    return { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, ...payloadToJson(bytes) };
+    const { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, deliveryCount } = this;
+    const payload = payloadToJson(this.bytes);
+    return { id, topic, partition, offset, key, attributes, producer, publishedAt, attempt, deliveryCount, ...payload };
   }
 }
 

@@ -24,8 +24,8 @@ export interface TestContext extends HandlerContext {
 // Includes the recorded calls, so that a test can derive one test message from another.
 // biome-ignore format: a list of words
 const messageMembers = [
-  "id", "topic", "partition", "offset", "key", "attributes", "producer", "publishedAt", "attempt", "deadLetter", "checkpoint",
-  "payload", "bytes", "schema", "text", "json", "ack", "nack", "reply", "outcome", "nackOptions", "replies",
+  "id", "topic", "partition", "offset", "key", "attributes", "producer", "publishedAt", "attempt", "deliveryCount", "deadLetter",
+  "checkpoint", "payload", "bytes", "schema", "text", "json", "ack", "nack", "reply", "outcome", "nackOptions", "replies",
 ] as const satisfies (keyof TestMessage)[];
 
 /**
@@ -60,6 +60,7 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
     producer: "test",
     publishedAt: new Date(),
     attempt: 1,
+    deliveryCount: 1,
     attributes: {},
     payload: bytes as T,
     bytes,
