@@ -34,6 +34,11 @@ export interface ConsumerRef {
 export interface ConsumerStream extends ConsumerRef {
   /** Set when the stream has ended. */
   readonly result: StreamEnd | undefined;
+  /**
+   * After a request to pause, the broker's end of the call makes the stream `"paused"` instead of ending it. It then
+   * stands for a consumer that keeps its messages without a call, and that `end` does not release.
+   */
+  pause?: "requested" | "paused" | undefined;
   end(result: StreamEnd): void;
 }
 
@@ -72,6 +77,7 @@ class OpenStream implements ConsumerStream, BrokerStreamListener<DeliveredMessag
   readonly consumerId: bigint;
   call: BrokerStream | undefined;
   result: StreamEnd | undefined;
+  pause: ConsumerStream["pause"];
   readonly #listener: ConsumerStreamListener;
   #opening: PendingOpen | undefined;
 
@@ -103,6 +109,12 @@ class OpenStream implements ConsumerStream, BrokerStreamListener<DeliveredMessag
   }
 
   onEnd(): void {
+    if (this.pause) {
+      this.pause = "paused";
+      this.call?.cancel();
+      this.call = undefined;
+      return;
+    }
     this.#opening?.reject(new CallFailure("lost", `${this.owner.target.url} closed the stream while it was opening`));
     this.end({ kind: "ended" });
   }

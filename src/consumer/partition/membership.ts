@@ -11,7 +11,7 @@ import type { SessionView } from "./interfaces.ts";
  * How long a closing session waits for its broker. The request only has to arrive, so this also suffices on a link
  * whose round trip is longer. If it does not arrive, the broker removes the consumer after 30 s.
  */
-const closeTimeoutMs = 500;
+export const closeTimeoutMs = 500;
 
 /**
  * Adds a session's consumer to its subscription, and removes it again.
@@ -33,9 +33,14 @@ export class Membership {
     this.#name = this.#chooseName();
   }
 
+  /** The name of the session's current consumer. */
+  get name(): string {
+    return this.#name;
+  }
+
   /** Subscribes at `owner`, and opens the stream. */
   join(owner: Owner, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream> {
-    const joining = this.#withLock(signal, async () => {
+    const joining = this.withLock(signal, async () => {
       signal.throwIfAborted();
       const consumer = await this.#subscribe(owner, signal);
       try {
@@ -54,9 +59,26 @@ export class Membership {
     return unlessAborted(joining, signal);
   }
 
+  /** Like `join`, but under another name, which the session keeps if it succeeds. */
+  async joinAs(
+    name: string,
+    owner: Owner,
+    listener: ConsumerStreamListener,
+    signal: AbortSignal,
+  ): Promise<ConsumerStream> {
+    const previous = this.#name;
+    this.#name = name;
+    try {
+      return await this.join(owner, listener, signal);
+    } catch (reason) {
+      this.#name = previous;
+      throw reason;
+    }
+  }
+
   /** Opens another stream for an existing consumer. */
   reopen(consumer: ConsumerRef, listener: ConsumerStreamListener, signal: AbortSignal): Promise<ConsumerStream> {
-    return this.#withLock(signal, () => this.#receive(consumer, listener, signal));
+    return this.withLock(signal, () => this.#receive(consumer, listener, signal));
   }
 
   /**
@@ -74,7 +96,7 @@ export class Membership {
     const { stream } = this.#session;
     const joining = this.#waitForJoin();
     if (stream && this.#mayRemove(stream)) {
-      await withTimeLimit(closeTimeoutMs, (limit) => this.#withLock(limit, () => this.#endAndRemove(stream, limit)));
+      await withTimeLimit(closeTimeoutMs, (limit) => this.withLock(limit, () => this.#endAndRemove(stream, limit)));
     }
     stream?.end({ kind: "ended" });
     await joining;
@@ -144,7 +166,8 @@ export class Membership {
   }
 
   #mayRemove(stream: ConsumerStream): boolean {
-    if (this.#isBrokerDown()) {
+    // A paused consumer is removed by `PausedConsumers`.
+    if (this.#isBrokerDown() || stream.pause) {
       return false;
     }
     return this.#session.options.isNameUnique
@@ -171,7 +194,7 @@ export class Membership {
   }
 
   /** If the first Subscribe calls of a subscription overlap, the broker keeps only one of their consumers. */
-  #withLock<T>(signal: AbortSignal, operation: () => Promise<T>): Promise<T> {
+  withLock<T>(signal: AbortSignal, operation: () => Promise<T>): Promise<T> {
     const { topicName, subscription, lock } = this.#session.options;
     return lock(`${topicName} ${subscription}`, signal, operation);
   }

@@ -1,0 +1,64 @@
+import type { Delivery } from "../delivery.ts";
+import type { InFlightMessage } from "./in-flight-message.ts";
+import type { Reader } from "./reader.ts";
+import type { ReceiveQueue } from "./receive-queue.ts";
+
+interface WorkloadSource {
+  readonly queue: ReceiveQueue;
+  reader(): Reader | undefined;
+  isStopped(): boolean;
+  inFlight(): Iterable<Pick<InFlightMessage<unknown>, "finishedAt">>;
+}
+
+/** Tells the partitions of a subscription how busy its reader is, so that they can hand messages to other replicas. */
+export class Workload {
+  readonly #source: WorkloadSource;
+
+  constructor(source: WorkloadSource) {
+    this.#source = source;
+  }
+
+  /**
+   * Returns the messages that have never been started, because the reader is busy. Without a reader, the application may
+   * be about to start one. A message that waits only for its key stays too, because its replica has free slots.
+   */
+  waiting(): Delivery[] {
+    const info = this.#source.reader()?.info;
+    const waitingForKey = new Set(info?.waitingForKey?.().filter(({ message }) => message.routingKey));
+    const waiting = info ? [...(info.waiting?.() ?? []), ...this.#source.queue.toArray()] : [];
+    return waiting.filter((delivery) => delivery.attempts === 0 && !delivery.isHandled && !waitingForKey.has(delivery));
+  }
+
+  /** Frees the places that `run` keeps for lost messages, because these will not return soon. */
+  dropLost(): void {
+    this.#source.reader()?.info.dropLost?.();
+  }
+
+  hasReader(): boolean {
+    return this.#source.reader() !== undefined;
+  }
+
+  /** Whether the reader will start no more messages. */
+  isEnding(): boolean {
+    return this.#source.isStopped() || this.#source.reader()?.reason !== undefined;
+  }
+
+  isIdle(): boolean {
+    return (this.#source.reader()?.info.slots?.().occupied ?? this.#running().length) === 0;
+  }
+
+  /** Returns a function that tells whether one of the handlers that are running now has finished. */
+  watchProgress(): () => boolean {
+    const slots = this.#source.reader()?.info.slots;
+    if (slots) {
+      const { occupied, freed } = slots();
+      return () => occupied === 0 || slots().freed > freed;
+    }
+    const running = this.#running();
+    return () => running.length === 0 || running.some(({ finishedAt }) => finishedAt !== undefined);
+  }
+
+  #running(): Pick<InFlightMessage<unknown>, "finishedAt">[] {
+    return [...this.#source.inFlight()].filter(({ finishedAt }) => finishedAt === undefined);
+  }
+}
