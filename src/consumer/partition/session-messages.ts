@@ -4,7 +4,7 @@ import type { ConsumerStream } from "./consumer-stream.ts";
 import type { DispatchDetector } from "./dispatch-detector.ts";
 import { reportIfDropped } from "./dropped-messages.ts";
 import type { SessionView } from "./interfaces.ts";
-import { createLeases, defaultAckTimeoutMs } from "./leases.ts";
+import { createLeases } from "./leases.ts";
 import { Ledger, type LedgerListener } from "./ledger.ts";
 
 type MessageState = NonNullable<SessionView["messages"]>;
@@ -16,7 +16,8 @@ export function createMessageState(session: SessionView, detector: DispatchDetec
   const stream = () => session.stream as ConsumerStream;
 
   const leases = createLeases({
-    ackTimeoutMs: policies?.latest(topicName)?.ackTimeoutMs ?? defaultAckTimeoutMs,
+    ackTimeoutMs: () => policies?.latest(topicName)?.ackTimeoutMs,
+    readAckTimeout: async () => policies?.read(topicName, 0),
     async extend({ message }, ms) {
       const { owner } = stream();
       const result = await closing.withSignal((signal) => driver.extend(owner, message, ms, { signal, timeoutMs: ms }));

@@ -15,7 +15,8 @@ function setUp({
   ackTimeoutMs = 30_000,
   ...options
 }: {
-  ackTimeoutMs?: number;
+  ackTimeoutMs?: number | "unknown";
+  readAckTimeout?: LeasesOptions["readAckTimeout"];
   extend?: LeasesOptions["extend"];
 } = {}) {
   const { deliver } = fakePartition();
@@ -24,7 +25,8 @@ function setUp({
   const lost: Delivery[] = [];
   const open = new Set<Delivery>();
   const leases = createLeases({
-    ackTimeoutMs,
+    ackTimeoutMs: () => (ackTimeoutMs === "unknown" ? undefined : ackTimeoutMs),
+    async readAckTimeout() {},
     onGone: (delivery) => lost.push(delivery),
     ...options,
     extend(delivery, ms) {
@@ -117,6 +119,40 @@ describe("the lease of a long-running message", () => {
       [60_000, 90_000],
       [90_000, 50_000],
     ]);
+  });
+});
+
+describe("an unknown timeout", () => {
+  test("is raised to the default in three steps", async () => {
+    const { deliver, pass, extensions } = setUp({ ackTimeoutMs: "unknown" });
+    deliver(0);
+    await pass(70_000);
+    expect(extensions.map(({ at, ms }) => [at, ms])).toEqual([
+      [500, 4_000],
+      [3_500, 10_000],
+      [10_000, 15_000],
+      [20_000, 50_000],
+      [60_000, 90_000],
+    ]);
+  });
+
+  test("waits only briefly for its reading", async () => {
+    const { deliver, pass, extensions } = setUp({
+      ackTimeoutMs: "unknown",
+      readAckTimeout: () => new Promise(() => {}),
+    });
+    deliver(0);
+    await pass(1_000);
+    expect(extensions).toEqual([{ offset: 0, at: 750, ms: 4_000 }]);
+  });
+
+  test("does not expire early while the event loop is blocked", async () => {
+    const { deliver, pass, leases, extensions } = setUp({ ackTimeoutMs: "unknown" });
+    const delivery = deliver(0);
+    await time.advance(12_000);
+    expect(leases.isExpired(delivery)).toBe(false);
+    await pass(1_000);
+    expect([leases.isExpired(delivery), extensions.map(({ ms }) => ms)]).toEqual([false, [29_000]]);
   });
 });
 
