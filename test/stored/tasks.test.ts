@@ -1,4 +1,6 @@
 import { describe, expect, test } from "vitest";
+import type { Delivery } from "../../src/consumer/delivery.ts";
+import { readCrashRecord } from "../../src/consumer/jobs/crash-guard.ts";
 import { createFixture, failure, texts } from "../support/fixture.ts";
 import { respond, restore, type StoredExchange, type StoredMessage, setTime, stored, take } from "../support/stored.ts";
 
@@ -63,6 +65,39 @@ describe("stored checkpoint owners", () => {
       allSubscriptions: true,
     });
     expect(await checkpoints()).toStrictEqual([{ page: 70 }, undefined]);
+  });
+});
+
+describe.each([
+  ["fresh", undefined],
+  ["resumed", '{"page":70,"title":"Über"}'],
+])("the stored crash record of a %s job", (name, text) => {
+  type StoredRecord = Record<"subscription" | "id" | "checkpoint", string>;
+  const { subscription, id, checkpoint } = stored<Record<string, StoredRecord>>("tasks/crash-records.json")[
+    name
+  ] as StoredRecord;
+  const attributes = { "x-danube-checkpoint-b64": checkpoint };
+
+  test("counts only for its own message and subscription", () => {
+    const read = (id: string, subscription: string) =>
+      readCrashRecord({
+        id,
+        source: { subscription },
+        message: { attributes: { ...attributes }, deliveryCount: 4 },
+      } as unknown as Delivery);
+    expect(read(id, subscription)).toEqual({ crashes: 3, sharedTurns: 0 });
+    expect([read(`${id}0`, subscription), read(id, "index")]).toEqual([undefined, undefined]);
+  });
+
+  test("is hidden from the application", async () => {
+    const { broker, danube } = await createFixture();
+    const jobs = await danube.subscribe({ topic: "/default/renders", subscription, create });
+    await broker.publish(jobs.topic, name, { attributes });
+    expect((await take(jobs, 1)).map(({ checkpoint }) => checkpoint?.text())).toEqual([text]);
+  });
+
+  test("is valid JSON for clients that do not know crash records", () => {
+    expect(JSON.parse(Buffer.from(checkpoint, "base64").toString())).toEqual(JSON.parse(text ?? "null"));
   });
 });
 

@@ -3,6 +3,7 @@
 //   node test/stored/write.ts FOLDER
 
 import "reflect-metadata";
+import { Buffer } from "node:buffer";
 import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { registerHooks } from "node:module";
@@ -16,6 +17,7 @@ import { startBroker } from "@danube-messaging/client/testing";
 import { PGlite } from "@electric-sql/pglite";
 import { PGLiteSocketServer } from "@electric-sql/pglite-socket";
 import { lastValueFrom } from "rxjs";
+import type { ReportProgressRequest } from "../../gen/danube/danube_api_pb.ts";
 
 const [folder] = process.argv.slice(2);
 if (folder === undefined) {
@@ -31,6 +33,7 @@ await writeCache();
 await writeDeadLetters();
 await writeDeduplication();
 await writeTasks();
+await writeCrashRecords();
 await writeRequests();
 await writeNestjs();
 await writeAvro();
@@ -109,6 +112,42 @@ async function writeTasks(): Promise<void> {
   await send("numeric", { task: "42" });
   await send("expiring", { ttlMs: 60_000 });
   saveJson("tasks/attributes.json", Object.fromEntries(messagesOf(topic).map((message) => [message.text, message])));
+}
+
+/** Saves the checkpoint that each job has while its handler runs, on the job's third delivery. */
+async function writeCrashRecords(): Promise<void> {
+  const [topic, subscription] = ["/default/renders", "render"];
+  const checkpoints = new Map<bigint | undefined, string>();
+  await using observed = connect({
+    ...options,
+    interceptors: [
+      (next) => (request) => {
+        if (request.method.name === "ReportProgress") {
+          const { msgId, checkpoint } = request.message as ReportProgressRequest;
+          checkpoints.set(msgId?.topicOffset, Buffer.from(checkpoint).toString("base64"));
+        }
+        return next(request);
+      },
+    ],
+  });
+  const { send } = await danube.createProducer({ topic, deduplicate: false, subscriptions: [{ name: subscription }] });
+  await send("fresh");
+  await send("resumed");
+  const samples: Record<string, object> = {};
+  for (let delivery = 1; delivery <= 3; delivery++) {
+    await using jobs = await observed.subscribe({ topic, subscription, deadLetter() {} });
+    await jobs.run(
+      async ({ id, offset = 0, text, nack }, { checkpoint }) => {
+        if (delivery === 1 && text() === "resumed") {
+          await checkpoint({ page: 70, title: "Über" });
+        }
+        samples[text()] = { subscription, id, checkpoint: checkpoints.get(BigInt(offset)) };
+        nack({ delayMs: 60_000 });
+      },
+      { concurrency: 2, order: "none", forMs: 1_000 },
+    );
+  }
+  saveJson("tasks/crash-records.json", samples);
 }
 
 async function writeRequests(): Promise<void> {

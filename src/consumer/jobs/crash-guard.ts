@@ -28,9 +28,9 @@ const firstTurnWaitMs = 10_000;
 export function readCrashRecord(delivery: Delivery): CrashRecord | undefined {
   const { attributes, deliveryCount } = delivery.message;
   const stored = attribute.checkpoint in attributes ? takeCrashRecord(attributes, crashSubjectOf(delivery)) : undefined;
-  // A record outlasts a move of the topic, whereas the delivery count restarts.
   if (stored?.crashes) {
-    return stored;
+    // The delivery count restarts when the topic moves, which may be all that has ended the latest start.
+    return deliveryCount === 1 ? { ...stored, crashes: stored.crashes - 1 } : stored;
   }
   // A message that fails in every process has crashed in its unrecorded deliveries too. After any further delivery
   // without a crash, those are no longer held against it.

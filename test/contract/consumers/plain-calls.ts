@@ -131,6 +131,31 @@ const positionCases: Case[] = [
 
 const redeliveryCases: Case[] = [
   {
+    name: "a checkpoint keeps its white space, can be replaced after a takeover, and outlasts the delivery count",
+    needsAdmin: true,
+    async run(context) {
+      const { topic, over, open, sendAll } = await setUp(context);
+      const [consumer, stream] = await open();
+      await sendAll("0");
+      const [{ msgId }] = (await stream.count(1)) as [StreamMessage];
+      async function save(text: string): Promise<void> {
+        const request = { ...(msgId && { msgId }), subscriptionName: "s", checkpoint: new TextEncoder().encode(text) };
+        ok((await over.consumers.reportProgress(request)).accepted, "the checkpoint to be accepted");
+      }
+      async function firstOf(next: Stream): Promise<[string, number]> {
+        const [{ attributes, deliveryCount }] = (await next.count(1)) as [StreamMessage];
+        return [atob(attributes["x-danube-checkpoint-b64"] ?? ""), deliveryCount];
+      }
+      await save("null\r\t ");
+      equal(await firstOf(consumer.receive()), ["null\r\t ", 2]);
+      await save("{}\t");
+      equal(await firstOf(consumer.receive()), ["{}\t", 3]);
+      if (await move(context, topic)) {
+        equal(await firstOf((await open({ over: await context.connectToOwner(topic) }))[1]), ["{}\t", 1]);
+      }
+    },
+  },
+  {
     name: "the delivery count grows with a Nack and with each new stream, separately for each subscription",
     async run(context) {
       const { open, join, sendAll } = await setUp(context);

@@ -11,7 +11,11 @@ test.each([
   ["--from 2999-01-01 --until-end", 0, ""],
   ["--from beginning --idle 1s --count 9", 0, "a b c d"],
   ["--from beginning --idle 1s -l 9 --require-count", 1, "a b c d"],
-  ["--from beginning -l 1 -o jsonl", 0, /"offset":0,"publish_time":\d+,"producer_name":"test","routing_key":null/],
+  [
+    "--from beginning -l 1 -o jsonl",
+    0,
+    /"offset":0,"publish_time":\d+,"producer_name":"test","routing_key":null,"delivery_count":1,/,
+  ],
   ["--until-end", 2, ""],
   ["--from yesterday", 2, ""],
 ])("consume %s exits %i and prints the expected messages", async (flags, code, written) => {

@@ -109,6 +109,8 @@ scenario.each<[string, Read, Options]>([
   ["batches", batches, {}],
   ["a loop with manual acknowledgements", ackLater, { ack: "manual" }],
   ["an exclusive subscription", runConcurrently, { type: "exclusive" }],
+  ["a key-shared subscription", runConcurrently, { type: "key-shared" }],
+  ["a stream", ({ jobs, work }) => jobs.readable().pipeTo(new WritableStream({ write: work })), {}],
 ])("only the fatal message is dead-lettered, after five crashes in %s", async (sim, _, read, options) => {
   const { supervise, handled, letters } = await withJobs(sim, ["fatal", "a", "b", "c"]);
   expect(await supervise(read, options)).toBe(5);
@@ -306,12 +308,27 @@ scenario("a message that waits for its turn stays ahead of the next one with its
   expect([...handled]).toEqual(["a", "b", "after b"]);
 });
 
-scenario("the count outlasts a move of the topic", async (sim) => {
+scenario("a Worker's request that ends during its turn holds up no later request", async (sim) => {
+  const { cluster, dead } = await withJobs(sim, ["long"]);
+  const worker = sim.startWorker();
+  const danube = worker.connect({ brokers: cluster.urls });
+  let starts = 0;
+  for (let i = 0; i < 6; i++) {
+    await worker.request(async () => {
+      const jobs = await danube.subscribe({ topic, subscription: "workers", deadLetter });
+      await jobs.run(() => forever().finally(void starts++));
+    }, 5_000);
+    await sim.sleep(1_000);
+  }
+  expect([starts, dead()]).toEqual([5, ["long"]]);
+});
+
+scenario("a move of the topic keeps the count, except for the start that it may have ended", async (sim) => {
   const { admin, supervise, dead } = await withJobs(sim, ["fatal"], { brokers: 3 });
   await supervise(run, {}, 4);
   await admin.topics.unload(topic);
   await sim.sleep(5_000);
-  expect([await supervise(run), dead()]).toEqual([1, ["fatal"]]);
+  expect([await supervise(run), dead()]).toEqual([2, ["fatal"]]);
 });
 
 scenario("a proxy that refuses checkpoints is asked once, and causes no warning", async (sim) => {
