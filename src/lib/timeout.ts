@@ -1,4 +1,4 @@
-import { inheritedReason, noLongerNeeded, onAbort, unlessAborted } from "./abort.ts";
+import { inheritedReason, noLongerNeeded, onAbort, unlessAborted, untilAborted } from "./abort.ts";
 import { clearTimeout, now, setTimeout } from "./time.ts";
 import { maxTimerMs } from "./timers.ts";
 
@@ -109,6 +109,13 @@ export async function waitFor(promise: Promise<unknown>, ms: number): Promise<bo
   await unlessAborted(promise, limit.signal).catch(() => {});
   limit.end();
   return !limit.isExpired();
+}
+
+/** Resolves after `ms`, or when one of the signals aborts. */
+export async function pause(ms: number, ...signals: (AbortSignal | undefined)[]): Promise<void> {
+  const limit = timeLimit(ms, ...signals);
+  await untilAborted(limit.signal);
+  limit.end();
 }
 
 /**

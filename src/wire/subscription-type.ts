@@ -5,20 +5,17 @@ import { ConsumerRequest_SubscriptionType as WireType } from "../../gen/danube/d
  *
  * - `"shared"`: each message goes to one consumer.
  * - `"exclusive"`: one consumer receives all messages. The newest consumer takes over, and the others wait on standby.
- * - `"failover"`: the same as `"exclusive"`.
+ * - `"failover"`: like `"exclusive"`, but a standby also takes over within a second after a crash. Consumers may have
+ *   different names. The broker then keeps the active one until it disconnects.
  * - `"key-shared"`: messages with the same key go to the same consumer, in order.
  */
 export type SubscriptionType = "shared" | "exclusive" | "failover" | "key-shared";
 
-/**
- * The subscription type that is sent to brokers. Failover is sent as exclusive, because in both types one consumer
- * receives all messages and another consumer with the same name takes over. A failover subscription would also accept
- * a consumer with another name, but the broker would not tell it that it is a standby.
- */
+/** The subscription type that is sent to brokers. */
 export const wireTypes: Readonly<Record<SubscriptionType, WireType>> = {
   shared: WireType.Shared,
   exclusive: WireType.Exclusive,
-  failover: WireType.Exclusive,
+  failover: WireType.Failover,
   "key-shared": WireType.KeyShared,
 };
 

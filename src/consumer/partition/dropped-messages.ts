@@ -1,3 +1,5 @@
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
+import { offsetOf } from "../delivery.ts";
 import type { SessionView } from "./interfaces.ts";
 
 const causes = {
@@ -6,6 +8,14 @@ const causes = {
   contention:
     "they arrived while it was checking for another consumer with the same name; grant it ManageTopic, or use a reliable topic",
 };
+
+/** Whether it is proven that the broker keeps a message that the session ignores. Never rejects. */
+export async function isRedeliverable(session: SessionView, message: DeliveredMessage): Promise<boolean> {
+  if (offsetOf(message) > 0 || message.deliveryCount > 1) {
+    return true;
+  }
+  return (await session.closing.withSignal((signal) => session.resolveDispatch(signal))) === "reliable";
+}
 
 /** Reports messages that a session has left to another consumer, if the broker will not redeliver them. Never rejects. */
 export async function reportIfDropped(session: SessionView, cause: keyof typeof causes, count: number): Promise<void> {

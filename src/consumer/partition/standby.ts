@@ -2,11 +2,11 @@
 // previous stream. The displaced consumer must check that the other consumer is really reading: the other client may
 // have died after its Subscribe, or its call may have arrived late.
 
-import { untilAborted } from "../../lib/abort.ts";
 import { now } from "../../lib/time.ts";
-import { waitFor } from "../../lib/timeout.ts";
+import { pause } from "../../lib/timeout.ts";
 import { delay, sleep } from "../../lib/timers.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
+import type { BackupConsumer } from "./backup-consumer.ts";
 import {
   type ConsumerRef,
   type ConsumerStream,
@@ -27,6 +27,8 @@ export interface StreamContention {
   readonly ageMs: number;
   /** Number of consecutive streams lost shortly after opening, including this one. */
   readonly losses: number;
+  /** Set for a failover subscription. */
+  readonly backup: BackupConsumer | undefined;
   /** Whether the broker still knows the consumer, or `undefined` if it does not respond. */
   isKnown(): Promise<boolean | undefined>;
   /**
@@ -38,13 +40,26 @@ export interface StreamContention {
   rejoin(listener: ConsumerStreamListener): Promise<ConsumerStream | undefined>;
   /** Gives up messages that have arrived on a stream from `takeStream` or `rejoin`. */
   discard(messages: readonly DeliveredMessage[]): void;
+  /** Like `discard`, but passes the messages to the application if the broker does not redeliver them. */
+  keep(messages: readonly Received[]): void;
+  /** Makes a stream from `takeStream` or `rejoin` the session's own. Returns the listener for its further events. */
+  adopt(stream: ConsumerStream): ConsumerStreamListener;
   /** Yields to another consumer that is active. */
   concede(): void;
   /** Called whenever a standby finds that another consumer is still active. */
   onOtherConsumer(): void;
 }
 
+type Received = [message: DeliveredMessage, bytes: number];
+
+/** Interval of the admin query for connected consumers. */
 const pollMs = 500;
+/** Interval of the health check that shows that the active consumer has closed. */
+const healthCheckMs = 250;
+/** The time that a new consumer usually needs to open its stream. */
+const openingMs = 100;
+/** The time a newer consumer needs to reclaim its stream. */
+const stableAfterMs = 300;
 /** The maximum time a live consumer needs to reclaim its stream, even on a slow connection. */
 const reclaimTimeoutMs = 2_000;
 /** How long another consumer may hold the stream when it is only probing for an active reader. */
@@ -60,37 +75,58 @@ const withJitter = (ms: number) => ms * (0.5 + Math.random());
 /**
  * Why a session should reopen its stream:
  *
- * - `"vacant"`: the owner has kept reporting that no consumer is connected, or none has answered a probe.
+ * - `"vacant"`: the active consumer has closed, or the owner has shown that it is not connected.
  * - `"unknown"`: the broker does not respond, or no longer knows the consumer.
  * - `"uncertain"`: another consumer may still be active.
  */
-export type StandbyOutcome = "vacant" | "unknown" | "uncertain";
+type StandbyOutcome = "vacant" | "unknown" | "uncertain";
 
-/** Waits until the session should reopen its stream. */
-export async function standBy(driver: Driver, contention: StreamContention): Promise<StandbyOutcome> {
-  const isConnected = () => driver.isConnected(contention.consumer.owner, contention.signal);
+/** Waits until the session should reopen its stream, or has adopted one. */
+export async function standBy(driver: Driver, contention: StreamContention): Promise<StandbyOutcome | ConsumerStream> {
+  const { consumer, backup, signal } = contention;
+  const isConnected = () => driver.isConnected(consumer.owner, signal, backup?.isWaiting ? 1 : 0);
+  const isOwner = () => driver.isOwner(consumer.owner, signal).catch(() => false);
   const response = await isConnected().catch(() => "none");
   if (response === "none" || !((await contention.isKnown()) || contention.isStandby)) {
     return "unknown";
   }
-  if (response !== undefined) {
-    return waitWhileConnected(contention, () => isConnected().catch(() => undefined));
+  if (contention.isStandby) {
+    // The standby has followed the topic. The active consumer must get its stream back first.
+    backup?.start(consumer, takeoverDelayMs);
   }
-  return (await standByWithProbes(driver, contention)) ? "vacant" : "uncertain";
+  if (response !== undefined) {
+    return waitWhileConnected(contention, () => isConnected().catch(() => undefined), isOwner);
+  }
+  return (await standByWithProbes(driver, contention, isOwner)) ?? "uncertain";
 }
 
 /** Waits on standby while the broker reports an open stream. */
 async function waitWhileConnected(
-  { isStandby, mayBeTaken, isKnown, concede, onOtherConsumer, signal }: StreamContention,
+  { isStandby, mayBeTaken, isKnown, concede, onOtherConsumer, backup, signal }: StreamContention,
   isConnected: () => Promise<boolean | undefined>,
+  isOwner: () => Promise<boolean>,
 ): Promise<StandbyOutcome> {
   const startedAt = now();
   const takeoverAfterMs = takeoverDelayMs + takeoverJitterMs * Math.random();
   let hasConceded = isStandby;
   let closedMs = 0;
   let hasQueryFailed = false;
+
+  /** A move also makes the ID unknown, and a successor under a new ID may be about to open its stream. */
+  async function hasClosed(): Promise<boolean> {
+    if ((await isKnown()) !== false || !(await isOwner())) {
+      return false;
+    }
+    await sleep(openingMs, signal);
+    return (await isConnected()) === false;
+  }
+
   while (!signal.aborted) {
+    if (backup?.promoted.aborted) {
+      return "vacant";
+    }
     const response = await isConnected();
+    const respondedAt = now();
     // If the query fails, the other consumer may be active for as long as the broker knows their common ID.
     if (!(response ?? (await isKnown()))) {
       closedMs += pollMs;
@@ -99,6 +135,9 @@ async function waitWhileConnected(
       const isOpening = mayBeTaken && now() - startedAt < reclaimTimeoutMs;
       if (hasConceded ? closedMs >= takeoverAfterMs : !isOpening) {
         return hasQueryFailed ? "uncertain" : "vacant";
+      }
+      if (!hasQueryFailed && (await hasClosed())) {
+        return "vacant";
       }
     } else if (mayBeTaken) {
       if (!hasConceded && now() - startedAt >= maxProbeHoldMs) {
@@ -116,7 +155,8 @@ async function waitWhileConnected(
       break;
     }
     // Poll frequently at first, because a probing consumer holds the stream only briefly.
-    await sleep(hasConceded ? pollMs : Math.max(streamEndDelayMs, (now() - startedAt) / 4), signal);
+    const intervalMs = hasConceded ? pollMs : Math.max(streamEndDelayMs, (now() - startedAt) / 4);
+    await pause(response === false ? respondedAt + intervalMs - now() : intervalMs, backup?.promoted, signal);
   }
   return "uncertain";
 }
@@ -143,18 +183,22 @@ const longJobProbeIntervalMs = 300_000;
 
 /**
  * Standby logic for clients that lack the ManageTopic permission. Such clients can only query whether the consumer
- * exists. Resolves with `true` if no consumer has answered a probe.
+ * exists. Resolves with the adopted stream of a probe that no consumer has answered.
  */
-async function standByWithProbes(driver: Driver, contention: StreamContention): Promise<boolean> {
-  const { consumer, isStandby, mayBeTaken, ageMs, losses, isKnown, concede, takeStream, rejoin, signal } = contention;
+async function standByWithProbes(
+  driver: Driver,
+  contention: StreamContention,
+  isOwner: () => Promise<boolean>,
+): Promise<ConsumerStream | undefined> {
+  const { consumer, isStandby, mayBeTaken, ageMs, losses, isKnown, concede, backup, signal } = contention;
   if (!isStandby) {
     if (losses <= (ageMs < newConsumerAgeMs ? maxReclaimsWhenNew : maxReclaims)) {
       await sleep(ageMs < newConsumerAgeMs || losses < maxReclaims ? 0 : withJitter(finalReclaimDelayMs), signal);
-      return false;
+      return undefined;
     }
     if (!mayBeTaken) {
       await sleep(reclaimTimeoutMs, signal);
-      return false;
+      return undefined;
     }
     concede();
   }
@@ -165,52 +209,92 @@ async function standByWithProbes(driver: Driver, contention: StreamContention): 
   let unknownMs = 0;
   let hasCheckFailed = false;
   while (!signal.aborted) {
-    await sleep(pollMs, signal);
-    const response = await isKnown();
-    unknownMs = response ? 0 : unknownMs + pollMs;
-    hasCheckFailed = !response && (hasCheckFailed || response === undefined);
+    await pause(healthCheckMs, backup?.promoted, signal);
+    const isPromoted = backup?.promoted.aborted;
+    const response = isPromoted || (await isKnown());
     // The active consumer has closed their common ID, unless the broker has restarted or given up the topic. In those
     // cases, the active consumer may need longer than a probe to return.
+    const isVacant = isPromoted || (response === false && unknownMs === 0 && (await isOwner()));
+    unknownMs = response ? 0 : unknownMs + healthCheckMs;
+    hasCheckFailed = !response && (hasCheckFailed || response === undefined);
     const isGone = unknownMs >= takeoverAfterMs;
     if (isGone && hasCheckFailed) {
       break;
     }
-    if (!isGone && (!response || now() < nextProbeAt)) {
-      continue;
-    }
-    nextProbeAt = now() + withJitter(probeIntervalMs);
-    const longJob = !isGone && now() - lastProbeAt < longJobProbeIntervalMs && probedMessage;
-    if (longJob && (await driver.extend(consumer.owner, longJob, 0, { signal }).catch(() => {})) === "extended") {
-      continue;
-    }
-    const received: DeliveredMessage[] = [];
-    const streamEnded = new AbortController();
-    const probeStream = await (isGone ? rejoin : takeStream)({
-      onMessage: (message) => received.push(message),
-      onEnd: () => streamEnded.abort(),
-    });
-    if (probeStream) {
-      await waitFor(untilAborted(streamEnded.signal, signal), probeTimeoutMs);
-      contention.discard(received);
-      if (!probeStream.result) {
-        probeStream.end({ kind: "ended" });
-        return true;
+    if (!isVacant && !isGone) {
+      if (!response || now() < nextProbeAt) {
+        continue;
       }
-      if (probeStream.result.kind === "ended") {
+      nextProbeAt = now() + withJitter(probeIntervalMs);
+      if (backup?.isWaiting) {
         contention.onOtherConsumer();
+        continue;
       }
-    } else if (isGone) {
+      const longJob = now() - lastProbeAt < longJobProbeIntervalMs && probedMessage;
+      if (longJob && (await driver.extend(consumer.owner, longJob, 0, { signal }).catch(() => {})) === "extended") {
+        continue;
+      }
+    }
+    const open = isVacant || isGone ? contention.rejoin : contention.takeStream;
+    const { stream, received } = await probe(contention, open, isVacant ? stableAfterMs : probeTimeoutMs);
+    if (stream && !stream.result) {
+      return stream;
+    }
+    if (!stream && isGone) {
       break;
     }
-    unknownMs = 0;
-    lastProbeAt = now();
-    probedMessage = received[0];
+    if (stream?.result?.kind === "ended") {
+      contention.onOtherConsumer();
+    }
+    if (isVacant) {
+      contention.keep(received);
+    } else {
+      contention.discard(received.map(([message]) => message));
+    }
+    if (isPromoted || (stream && !response)) {
+      // The broker promotes in the order of arrival, so the backup has to be newer than the common ID.
+      backup?.start(stream ?? consumer);
+    }
+    if (stream) {
+      unknownMs = 0;
+      lastProbeAt = now();
+      nextProbeAt = now() + withJitter(probeIntervalMs);
+      probedMessage = received[0]?.[0];
+    }
   }
-  return false;
+  return undefined;
 }
 
-/** The time a newer consumer needs to reclaim its stream. */
-const stableAfterMs = 300;
+/**
+ * Takes the stream, and adopts it unless another consumer reclaims it within `ms`. Otherwise, the returned stream has
+ * ended, and the caller must account for the received messages.
+ */
+async function probe(
+  { adopt, signal }: StreamContention,
+  open: StreamContention["takeStream"],
+  ms: number,
+): Promise<{ stream: ConsumerStream | undefined; received: Received[] }> {
+  const received: Received[] = [];
+  const ended = new AbortController();
+  let listener: ConsumerStreamListener = {
+    onMessage: (message, bytes) => received.push([message, bytes]),
+    onEnd: () => ended.abort(),
+  };
+  const stream = await open({
+    onMessage: (message, bytes) => listener.onMessage?.(message, bytes),
+    onEnd: (stream, end) => listener.onEnd?.(stream, end),
+  });
+  await pause(stream ? ms : 0, ended.signal, signal);
+  if (signal.aborted) {
+    stream?.end({ kind: "ended" });
+  } else if (stream && !stream.result) {
+    listener = adopt(stream);
+    for (const [message, bytes] of received.splice(0)) {
+      listener.onMessage?.(message, bytes);
+    }
+  }
+  return { stream, received };
+}
 
 /**
  * Buffers the messages of a reclaimed stream until the stream is stable, because another consumer may receive the same
@@ -220,7 +304,7 @@ export function bufferUntilStable(
   listener: Required<ConsumerStreamListener>,
   discard: StreamContention["discard"],
 ): ConsumerStreamListener {
-  const buffered: [message: DeliveredMessage, bytes: number][] = [];
+  const buffered: Received[] = [];
   let stopWaiting: (() => void) | undefined;
   return {
     onOpen(stream) {

@@ -117,9 +117,9 @@ scenario("a subscription that closes does not disturb its successor in the same 
 });
 
 scenario.each([
-  ["with", true, 6_000],
-  ["without", false, 18_000],
-])("a standby %s ManageTopic takes over from a closed consumer", async (sim, _, hasPermission, withinMs) => {
+  ["with", true],
+  ["without", false],
+])("a standby %s ManageTopic takes over from a closed consumer", async (sim, _, hasPermission) => {
   const { cluster, app, danube } = await setUp(sim);
   await cluster.createTopic(topic);
   if (!hasPermission) {
@@ -131,7 +131,7 @@ scenario.each([
   await sim.sleep(30_000);
   await active.close();
   await cluster.publish(topic, "after");
-  await sim.until(() => standby.status().handled === 1, withinMs);
+  await sim.until(() => standby.status().handled === 1, 1_000);
   expect(app.warnings()).toEqual([]);
 });
 

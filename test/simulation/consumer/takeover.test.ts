@@ -80,13 +80,13 @@ describe("without the ManageTopic permission", () => {
   );
 
   scenario.each([0, 3_000, 20_000])(
-    "a standby that has waited for %i ms takes over within 10 s after the active consumer closes",
+    "a standby that has waited for %i ms takes over within a second after the active consumer closes",
     async (sim, waitedMs) => {
       const { cluster, standby, active } = await start(sim, false);
       await sim.sleep(waitedMs);
       await active.orders.close();
       await cluster.publish(topic, "after");
-      await sim.until(() => standby.started.length > 0, 10_000);
+      await sim.until(() => standby.started.length > 0, 1_000);
       expect(standby.app.warnings()).toEqual([]);
     },
   );
@@ -97,10 +97,10 @@ describe("without the ManageTopic permission", () => {
       const { cluster, standby, active } = await start(sim, false);
       await sim.sleep(20_000);
       await active.orders.close();
-      await cluster.publish(topic, "during");
       await sim.sleep(pauseMs);
       const restarted = await startReplica(sim, 10);
       const subscribes = cluster.calls("Subscribe");
+      await cluster.publish(topic, "during");
       await sim.sleep(30_000);
       await cluster.publish(topic, "after");
       await sim.until(() => restarted.started.length === 2, 1_000);
