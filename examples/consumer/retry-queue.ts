@@ -51,7 +51,7 @@ try {
   }
   console.log("waiting for events");
 
-  // A retry, or a wait for an earlier event of the same tenant, would occupy one of the window's 10 slots.
+  // A retry, or a wait for an earlier event of the same tenant, would occupy one of the 10 slots.
   const consuming = events.run(firstAttempt, {
     concurrency: 10,
     retries: 0,

@@ -1,19 +1,10 @@
 import { Code, type ConnectError } from "@connectrpc/connect";
 import type { Admin } from "@danube-messaging/client/admin";
 import { numberedTexts, take } from "../support/collect.ts";
-import { sleep } from "../support/sleep.ts";
-import { codeOf, equal, ok, rejection } from "./assert.ts";
+import { codeOf, equal, eventually, ok, rejection } from "./assert.ts";
 import { reliableTopic } from "./consumers/reliable-topic.ts";
 import type { Case } from "./fixture.ts";
 import { objectOf } from "./support.ts";
-
-/** Polls until `read` returns `expected`, because a broker applies the changes of the others a moment later. */
-async function eventually<T>(read: () => Promise<T>, expected: T, label: string): Promise<void> {
-  for (let attempt = 0; attempt < 200 && JSON.stringify(await read()) !== JSON.stringify(expected); attempt++) {
-    await sleep(50);
-  }
-  equal(await read(), expected, label);
-}
 
 async function ownerOf({ topics }: Admin, topic: string): Promise<string | undefined> {
   return (await topics.describe(topic)).partitions[0]?.broker;

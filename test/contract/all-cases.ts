@@ -14,6 +14,7 @@ import { positionCases } from "./consumers/positions.ts";
 import { redeliveryCases } from "./consumers/redelivery.ts";
 import { subscriptionCases } from "./consumers/subscriptions.ts";
 import { taskCases } from "./consumers/tasks.ts";
+import { windowCases } from "./consumers/window.ts";
 import type { Case } from "./fixture.ts";
 import { provisioningCases } from "./provisioning.ts";
 
@@ -30,6 +31,7 @@ export const allCases: readonly Case[] = [
   ...closeCases,
   ...positionCases,
   ...taskCases,
+  ...windowCases,
   ...plainCallCases,
   ...firstDeployCases,
   ...provisioningCases,

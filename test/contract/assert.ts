@@ -1,5 +1,7 @@
 // Runtime-independent assertions, because the contract suite also runs where node:assert is not available.
 
+import { sleep } from "../support/sleep.ts";
+
 class AssertionError extends Error {
   override readonly name: string = "AssertionError";
 }
@@ -48,4 +50,12 @@ function normalize(value: unknown): unknown {
   return Array.isArray(value) || value instanceof Uint8Array
     ? Array.from(value as unknown[], normalize)
     : Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, normalize(inner)]));
+}
+
+/** Polls until `read` returns `expected`, because a broker applies the changes of the others a moment later. */
+export async function eventually<T>(read: () => Promise<T>, expected: T, label: string): Promise<void> {
+  for (let attempt = 0; attempt < 200 && JSON.stringify(await read()) !== JSON.stringify(expected); attempt++) {
+    await sleep(50);
+  }
+  equal(await read(), expected, label);
 }

@@ -186,6 +186,20 @@ describe("subscriptions", () => {
     expect(await outputOf("subscriptions", "policy", topic, "s")).toMatch(/^ack timeout ms +600000$/m);
   });
 
+  test("subscriptions window shows and sets the window of each partition", async () => {
+    const [topic, plainTopic] = [newTopic(), newTopic()];
+    expect(await failure("subscriptions", "window", topic, "s")).toMatchObject({ code: "TOPIC_NOT_FOUND" });
+    await outputOf("topics", "create", topic, "--reliable", "--partitions", "2");
+    await outputOf("subscriptions", "window", `${topic}-part-1`, "s", "--size", "50");
+    expect(await json("subscriptions", "window", topic, "s")).toMatchObject([{ window: 10 }, { window: 50 }]);
+    await outputOf("subscriptions", "window", topic, "s", "--size", "100");
+    expect(await outputOf("subscriptions", "window", topic, "s")).toMatch(/part-0 +100\n.*part-1 +100$/);
+    await outputOf("topics", "create", plainTopic, "--non-reliable");
+    expect(await outputOf("subscriptions", "window", plainTopic, "s")).toMatch(/has no window/);
+    const rejected = await failure("subscriptions", "window", plainTopic, "s", "--size", "100");
+    expect(rejected).toMatchObject({ code: "DISPATCH_MISMATCH" });
+  });
+
   test("subscriptions policy does not read a change back, which a follower may not have yet", async () => {
     const topic = await subscribedTopic("billing");
     const reads = broker.calls("GetSubscriptionFailurePolicy");

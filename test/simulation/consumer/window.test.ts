@@ -347,3 +347,33 @@ scenario("messages that would fill the default window do not count as a stall in
   await sim.sleep(40_000);
   expect(app.warnings().map(({ code }) => code)).toEqual(["ACK_MISSING"]);
 });
+
+scenario("deployTopic sets a definition's window, which its consumers keep", async (sim) => {
+  const { cluster, app, danube, admin } = await setUp(sim);
+  const { defineTopic, deployTopic } = app.modules;
+  const define = (window: number, partitions: number) =>
+    defineTopic({ topic, partitions, subscriptions: [{ name: "workers", window }] });
+  const deploy = async (window: number, partitions: number) =>
+    (await deployTopic(danube, admin, define(window, partitions))).changes;
+  const change = `set the window of subscription workers of ${topic} to 31`;
+  expect(await deploy(20, 1)).toEqual([`created ${topic}`, `created subscription workers of ${topic}`]);
+  expect(await deploy(31, 1)).toEqual([change]);
+  expect(await deploy(31, 1)).toEqual([]);
+  await deploy(31, 2);
+  expect(await admin.subscriptions.window(`${topic}-part-1`, "workers")).toBe(31);
+  const fleet = await new Fleet(sim, 5_000).add(1, { concurrency: 100 }, define(31, 2).consumers.workers);
+  await publish(cluster, 200);
+  await sim.sleep(10_000);
+  expect([fleet.peak, fleet.warnings()]).toEqual([62, []]);
+});
+
+scenario("an invalid window is rejected", async (sim) => {
+  const { app, danube } = await setUp(sim);
+  const define = (window: number, dispatch?: "non-reliable") => () =>
+    app.modules.defineTopic({ topic, dispatch, subscriptions: [{ name: "workers", window }] });
+  expect(define(0)).toThrow('"subscriptions[0].window" must be');
+  expect(define(20, "non-reliable")).toThrow("requires reliable dispatch");
+  await expect(danube.subscribe({ ...workers, window: 10_001 })).rejects.toThrow('"window" must be');
+  const create = { dispatch: "non-reliable" } as const;
+  await expect(danube.subscribe({ ...workers, window: 20, create })).rejects.toThrow("requires reliable dispatch");
+});

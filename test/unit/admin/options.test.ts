@@ -72,6 +72,8 @@ describe("argument validation before any request", () => {
     ["topic", () => subscriptions.list("new orders")],
     ["subscription", () => subscriptions.unsubscribe("/default/orders", "")],
     ["subscription", () => subscriptions.failurePolicy("/default/orders", undefined as never)],
+    ["size", () => subscriptions.setWindow("/default/orders", "s", 10_001)],
+    ["subscription", () => subscriptions.window("/default/orders", "")],
     ["ackTimeout", () => subscriptions.setFailurePolicy("/default/orders", "s", { ackTimeout: 1 } as never)],
     ["ackTimeoutMs", () => subscriptions.setFailurePolicy("/default/orders", "s", { ackTimeoutMs: -1 })],
     [
