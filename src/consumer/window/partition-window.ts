@@ -7,16 +7,13 @@ import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { ReaderInfo } from "../dispatch/reader.ts";
 import type { FailurePolicies } from "../failure-policies.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
+import { allowsHandBack } from "../partition/hand-back/policy.ts";
 import { Arrivals } from "./arrivals.ts";
-import { ShortageDetector } from "./shortage.ts";
-import { type Demand, enlarge, isAutomatic, maxWindowBytes, shrink } from "./size.ts";
-import { warnOfOtherWindow, warnOfSmallWindow } from "./warnings.ts";
+import { type Observation, observe } from "./observation.ts";
+import { enlarge, isAutomatic, shrink } from "./size.ts";
+import { RefusalWarnings, warnOfOtherWindow } from "./warnings.ts";
 import type { WindowCalls } from "./window-calls.ts";
 
-/** In messages per second. The default window allows this rate up to a round trip of 200 ms. */
-const minFastRate = 50;
-/** If a message waits longer for the reader, the reader limits the rate, and the window does not. */
-const maxFastWaitMs = 50;
 /** A consumer that holds a message for this long is busy. It cannot tell from its messages that replicas have joined. */
 const busyAfterMs = 1_000;
 /** The interval between repeated checks doubles within these limits. */
@@ -36,14 +33,6 @@ export interface WindowHost {
   partitionCount(): number;
 }
 
-/** A partition's demand, as far as this consumer can see it. */
-interface Observation extends Demand {
-  /** The number of this partition's messages that the reader can handle concurrently. */
-  readonly capacity: number;
-  /** Whether the messages held exceed the bound on memory. */
-  readonly isOversized: boolean;
-}
-
 /**
  * Keeps the broker's window for one partition at the size that the consumers need, or at the `window` option. Calls are
  * made only when the messages suggest another size, or while the consumer is busy.
@@ -53,7 +42,7 @@ export class PartitionWindow {
   readonly #topicName: string;
   readonly #calls: WindowCalls;
   readonly #host: WindowHost;
-  readonly #shortage = new ShortageDetector();
+  readonly #refusalWarnings: RefusalWarnings;
   /** The sizes for which a check has been made since the window last changed. */
   readonly #checkedSizes = new Set<number>();
   #source: DeliverySource | undefined;
@@ -66,12 +55,12 @@ export class PartitionWindow {
   #checkedCount = 0;
   #intervalMs = 0;
   #shrunkAt = Number.NEGATIVE_INFINITY;
-  #hasWarned = false;
 
   constructor(topicName: string, calls: WindowCalls, host: WindowHost) {
     this.#topicName = topicName;
     this.#calls = calls;
     this.#host = host;
+    this.#refusalWarnings = new RefusalWarnings(host);
   }
 
   /** Stores the `window` option, unless an operator has set another value. */
@@ -96,17 +85,24 @@ export class PartitionWindow {
       this.#source = source;
       this.#setSize(this.#size);
     }
-    const reader = this.#host.reader();
-    const observation = this.#observe(reader, held);
+    const { arrivals } = this;
+    const observation = observe({
+      arrivals,
+      held,
+      reader: this.#host.reader(),
+      replicas: isSingleConsumer(this.#host.options.type) ? 1 : arrivals.replicas(),
+      partitions: this.#host.partitionCount(),
+      window: this.#current(),
+    });
     if (this.#calls.isRefused()) {
-      this.#warnIfUnserved(source, observation, held);
+      this.#refusalWarnings.check(observation, held, source.windowSize(), arrivals.latencyMs);
       return;
     }
     const size = this.#host.options.window ?? this.#choose(observation);
     const isOtherSize = size !== this.#current();
     const isBusy = held.some(({ deliveredAt }) => now() - deliveredAt >= busyAfterMs);
     const isNew = isOtherSize && !this.#checkedSizes.has(size) && !this.#hasFailed;
-    const needsRepeat = isBusy || (isOtherSize && this.arrivals.count > this.#checkedCount);
+    const needsRepeat = isBusy || (isOtherSize && arrivals.count > this.#checkedCount);
     if (!this.#isChecking && (isNew || (needsRepeat && now() - this.#checkedAt >= this.#intervalMs))) {
       // Diagnostics and the limit on parked messages need the real size before the window appears to be full.
       const mustRead = isOtherSize || 2 * held.length >= this.#current();
@@ -117,26 +113,6 @@ export class PartitionWindow {
 
   #current(): number {
     return this.#size ?? defaultWindow;
-  }
-
-  #observe(reader: ReaderInfo | undefined, held: readonly Delivery[]): Observation {
-    const { arrivals } = this;
-    const replicas = isSingleConsumer(this.#host.options.type) ? 1 : arrivals.replicas();
-    const isSequential = reader?.order === "partition" || (reader?.order === "key" && !arrivals.hasKeys);
-    const capacity = reader ? (isSequential ? 1 : (reader.capacity ?? 1)) : 0;
-    const heldBytes = held.reduce((sum, { bytes }) => sum + bytes, 0);
-    const isOversized = heldBytes > maxWindowBytes;
-    const isWaiting = ({ attempts, deliveredAt }: Delivery) => attempts === 0 && now() - deliveredAt >= maxFastWaitMs;
-    const isFull = held.length > 0 && (held.length + 1) * replicas > this.#current();
-    return {
-      capacity,
-      slots: capacity * replicas,
-      partitions: this.#host.partitionCount(),
-      isStarved: isFull && !isSequential && reader?.hasIdleSlot?.() === true,
-      isFast: (arrivals.takeRate() ?? 0) * replicas >= minFastRate && reader !== undefined && !held.some(isWaiting),
-      messageBytes: isOversized ? heldBytes / held.length : arrivals.messageBytes,
-      isOversized,
-    };
   }
 
   #choose(observation: Observation): number {
@@ -214,7 +190,7 @@ export class PartitionWindow {
     if (policies.isRefused(this.#topicName)) {
       return false;
     }
-    return policy && policy.maxRedeliveryCount >= 1 && policy.baseRedeliveryDelayMs <= 1_000;
+    return policy && allowsHandBack(policy);
   }
 
   async #read(signal: AbortSignal): Promise<boolean> {
@@ -241,26 +217,6 @@ export class PartitionWindow {
     this.#size = size;
     if (size !== undefined) {
       this.#source?.setWindowSize(size);
-    }
-  }
-
-  #warnIfUnserved(source: DeliverySource, observation: Observation, held: readonly Delivery[]): void {
-    const { window } = this.#host.options;
-    const { capacity, slots } = observation;
-    // More messages than the default allows show that an operator has chosen the window.
-    const isDefault = source.windowSize() === defaultWindow && (window === undefined || window > defaultWindow);
-    // Messages that wait for their key do not need more slots.
-    const isMostlyStarted = 2 * held.filter(({ attempts }) => attempts > 0).length > held.length;
-    const isStarved = isDefault && observation.isStarved && capacity > 1 && slots > defaultWindow && isMostlyStarted;
-    if (this.#hasWarned) {
-      return;
-    }
-    if (window !== undefined && held.length > window) {
-      this.#hasWarned = true;
-      warnOfOtherWindow(this.#host, "larger");
-    } else if (this.#shortage.sample(isStarved, held, this.arrivals.latencyMs)) {
-      this.#hasWarned = true;
-      warnOfSmallWindow(this.#host, capacity);
     }
   }
 }

@@ -1,5 +1,4 @@
 import {
-  explainConsumerStall,
   getSubscriptionDispatchConfig,
   setSubscriptionDispatchConfig,
 } from "../../../gen/danube_admin/danube_admin_wire.ts";
@@ -7,8 +6,8 @@ import type { Admin } from "../../admin/admin.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { callOptionalAdmin, isAdminCallRefused } from "../../cluster/operations/optional-admin.ts";
 import { awaitAdmin } from "../../cluster/operations/optional-query.ts";
-import { toDiagnosis } from "../../cluster/operations/topic-admin.ts";
 import { isDanubeError } from "../../errors.ts";
+import { tryDiagnose } from "../diagnostics/explain.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 
 /** The admin calls for the window of one partition. They never reject, and resolve with `undefined` after a failure. */
@@ -40,10 +39,7 @@ function callOwner(cluster: Cluster, topic: string, { subscription }: CallOption
       const request = { ...names, dispatchConfig: { maxUnackedMessages } };
       return callOptionalAdmin(cluster, topic, setSubscriptionDispatchConfig, request, signal);
     },
-    async countConsumers(signal) {
-      const response = await callOptionalAdmin(cluster, topic, explainConsumerStall, names, signal);
-      return response && toDiagnosis(response, subscription).consumers;
-    },
+    countConsumers: async (signal) => (await tryDiagnose(cluster, { subscription }, topic, signal))?.consumers,
     isRefused: () =>
       isAdminCallRefused(cluster, topic, getSubscriptionDispatchConfig) ||
       isAdminCallRefused(cluster, topic, setSubscriptionDispatchConfig),

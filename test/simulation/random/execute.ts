@@ -154,6 +154,10 @@ function recordBrokerState(stage: Stage): void {
   const { cluster, history } = stage;
   const storedIn = (partitions: string[]) =>
     partitions.flatMap((topic) => cluster.messages(topic).map(({ payload }) => ({ id: idIn(payload), topic })));
+  if (cluster.calls("SetSubscriptionDispatchConfig") > 0) {
+    // That of a fast stream. No service has more slots.
+    history.largestWindow = 127;
+  }
   history.stored.push(...storedIn(stage.partitions()));
   history.scriptStored.push(...storedIn(stage.partitions(scriptTopic)));
   for (const { subscription, payload, at } of cluster.consumed.toReversed()) {

@@ -37,6 +37,8 @@ export interface History {
   quietAt: number;
   /** When the final messages had been given time to arrive. The processes shut down afterwards. */
   endedAt: number;
+  /** The most unacknowledged messages that brokers may have allowed in a partition. */
+  largestWindow: number;
   /** Whether the services were still handling messages an hour after the last one was sent. */
   isStillBusy: boolean;
 }

@@ -75,6 +75,7 @@ export class Stage {
       scriptStored: [],
       scriptReceipts: new Set(),
       consumedAt: new Map(),
+      largestWindow: 10,
       overflowed: new Set(),
       losses: [],
       bugStalls: [],

@@ -9,6 +9,7 @@ import type { Ledger } from "../ledger.ts";
 import type { Membership } from "../membership.ts";
 import { FreeReplicas } from "./free-replicas.ts";
 import { PausedConsumers, type PausingSession } from "./paused-consumers.ts";
+import { allowsHandBack, nackDelayMs } from "./policy.ts";
 import type { HandBackQuota } from "./quota.ts";
 
 /** How long a message waits for a handler before another replica should get it. */
@@ -16,8 +17,6 @@ const maxWaitMs = 1_000;
 /** The time between two searches for a free replica. It doubles with each one that fails. */
 const minSearchIntervalMs = 500;
 const maxSearchIntervalMs = 2_000;
-/** A policy that delays a redelivery for longer would cost more time than a free replica saves. */
-const maxNackDelayMs = 1_000;
 /** Brokers look for due redeliveries at this interval. */
 const brokerPollMs = 500;
 /** How old the policy may be that decides whether to search. Handing back requires a current one. */
@@ -176,7 +175,7 @@ export class HandBack {
   async #readPolicy(maxAgeMs: number): Promise<FailurePolicy | undefined> {
     const { policies, topicName } = this.#session.options;
     const policy = await policies?.read(topicName, maxAgeMs);
-    return policy && policy.maxRedeliveryCount >= 1 && nackDelayMs(policy) <= maxNackDelayMs ? policy : undefined;
+    return policy && allowsHandBack(policy) ? policy : undefined;
   }
 
   /** Finds out whether a proxy refuses Nack, before any message depends on the call. */
@@ -260,11 +259,6 @@ function isOverdue({ attempts, deliveredAt }: Delivery): boolean {
 
 function isFirstDelivery({ latestDeliveryCount }: Delivery): boolean {
   return latestDeliveryCount === 1;
-}
-
-/** How long the broker holds a first delivery after a Nack. */
-function nackDelayMs({ baseRedeliveryDelayMs, maxRedeliveryDelayMs }: FailurePolicy): number {
-  return Math.min(baseRedeliveryDelayMs, maxRedeliveryDelayMs);
 }
 
 /** Makes one call for each message, for as long as the consumer lasts. Ignores failures. */

@@ -3,7 +3,7 @@ import { type Attempt, isAcknowledged, type Send } from "../history.ts";
 import { isExclusive } from "../scenario.ts";
 import { type Analysis, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
 
-/** The number of unacknowledged messages that brokers allow per partition. */
+/** The number of unacknowledged messages that brokers allow per partition by default. */
 export const windowSize = 10;
 
 /** Without a fault, no message is handled twice. With a deduplication ID, not even with a fault, in one process. */
@@ -31,7 +31,7 @@ export function* messagesAreHandledOnce(analysis: Analysis): Iterable<Violation>
           overlaps.set(takeover, isResend ? overlap : overlap.add(repeat.id));
           const exception = isResend
             ? "deduplication state is not shared between processes"
-            : excuseDuplicate(service, repeat, originals, overlap.size);
+            : excuseDuplicate(service, repeat, originals, overlap.size <= analysis.history.largestWindow);
           yield { kind: "duplicate without a fault", subscription, send, message, exception };
         }
       }
@@ -64,12 +64,12 @@ function excuseDuplicate(
   service: ServiceHistory,
   repeat: Attempt,
   earlier: readonly Attempt[],
-  countInTakeover: number,
+  fitsWindow: boolean,
 ): ExceptionName | undefined {
   if (earlier.some(({ process }) => process === repeat.process)) {
     return undefined;
   }
-  return isExclusive(service.spec) && countInTakeover <= windowSize
+  return isExclusive(service.spec) && fitsWindow
     ? "both replicas handle a window of messages during a takeover"
     : undefined;
 }
