@@ -29,7 +29,7 @@ export function collectFindings<T>(
     if (state === "recovering") {
       add("unready", `reconnecting to the broker for ${topic}${error ? `: ${error.message}` : ""}`);
     } else if (state === "standby") {
-      add("degraded", `on standby until the active consumer of ${topic} with the same name closes`);
+      add("degraded", `on standby until the active consumer of ${topic} closes`);
     }
   }
   if (isStopped(dispatcher.state)) {

@@ -188,6 +188,46 @@ const redeliveryCases: Case[] = [
   },
 ];
 
+const failover = (name: string) => ({ type: Type.Failover, name });
+
+const standbyCases: Case[] = [
+  ...(["reliable", "non-reliable"] as const).map(
+    (dispatch): Case => ({
+      name: `a failover standby that is promoted between Subscribe and ReceiveMessages stays active until it closes (${dispatch})`,
+      async run(context) {
+        const { open, join, sendAll } = await setUp(context, dispatch);
+        await open(failover("common"));
+        const [backup, promoted] = await open(failover("backup"));
+        const newest = await join(failover("common"));
+        await sendAll("0");
+        await promoted.count(1);
+        const stream = newest.receive();
+        await stream.accepted;
+        const [, next] = await open(failover("next backup"));
+        await sendAll("1");
+        await promoted.count(2);
+        await backup.close();
+        await sendAll("2");
+        // The consumer that subscribed first is promoted.
+        const expected = dispatch === "reliable" ? ["0", "1", "2"] : ["2"];
+        await stream.count(expected.length);
+        equal([stream.texts(), next.texts(), await promoted.ended], [expected, [], "end"]);
+      },
+    }),
+  ),
+  {
+    name: "a subscription that was loaded as exclusive rejects a failover consumer with another name",
+    async run(context) {
+      const { open, join } = await setUp(context);
+      const [first] = await open({ type: Type.Exclusive, name: "first" });
+      ok((await failure(join(failover("second")))).includes("can't be shared"), "the second name is rejected");
+      await first.close();
+      await join(failover("second"));
+      ok((await failure(join(failover("third")))).includes("can't be shared"), "the type stays exclusive");
+    },
+  },
+];
+
 /** Gives a shared consumer three messages, connects a second consumer, and subscribes again under the first name. */
 async function pauseFirstOfTwo(context: CaseContext) {
   const fixture = await setUp(context);
@@ -300,6 +340,7 @@ export const plainCallCases: Case[] = [
   ...closeCases,
   ...positionCases,
   ...redeliveryCases,
+  ...standbyCases,
   ...pauseCases,
   ...endedStreamCases,
 ].map((testCase) => ({ ...testCase, knowsBrokers: true }));

@@ -107,7 +107,7 @@ describe.each([true, false])("failover (ManageTopic: %s)", (hasPermission) => {
     expect(standby.handled).toHaveLength(1);
   });
 
-  scenario("a standby that is behind a running job sends no probes", async (sim) => {
+  scenario("a standby never takes the stream to probe", async (sim) => {
     const { cluster, start } = await setUp(sim);
     await start();
     await start();
@@ -197,7 +197,10 @@ describe.each([true, false])("failover (ManageTopic: %s)", (hasPermission) => {
       const app = sim.spawn({ rttMs: 20 });
       const orders = await app.connect().subscribe({ ...billing, name: "pod-1" });
       const signals: AbortSignal[] = [];
-      void orders.run((_, { signal }) => (signals.push(signal), app.sleep(60_000, signal)));
+      void orders.run((_, { signal }) => {
+        signals.push(signal);
+        return app.sleep(60_000, signal);
+      });
       await cluster.publish(topic, "job");
       await cluster.publish(topic, "next");
       await sim.sleep(100);
