@@ -148,6 +148,21 @@ test.each(["concurrency", "order", "retries", "handlerTimeoutMs"])(
   },
 );
 
+test.each([{ intent: "task_queue" }, { create: { intent: "task_queue" } }] as const)(
+  "with %j, a failed event goes to the intent's dead-letter topic",
+  async (consumer) => {
+    const { broker } = await createFixture();
+    const options = { ...consumer, retries: 0 };
+    const server = new DanubeServer({ brokers: broker.urls, subscription: "s", consumer: options, onEvent() {} });
+    server.addHandler("jobs", () => Promise.reject(new Error("failed")), true);
+    await new Promise((resolve) => server.listen(resolve));
+    await broker.publish("/default/jobs", "{}");
+    await broker.acknowledged("/default/jobs", "s");
+    await server.close();
+    expect(broker.messages("/default/jobs-dlq")).toHaveLength(1);
+  },
+);
+
 test.each([
   [{ create: { partitions: 3 } }, {}, "reliable"],
   [{ create: { dispatch: undefined } }, {}, "reliable"],

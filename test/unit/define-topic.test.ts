@@ -34,7 +34,7 @@ test("the intent realtime makes a topic non-reliable", () => {
   expect(producer).toMatchObject({ dispatch: "non-reliable", create: { intent: "realtime" } });
 });
 
-test.each([{ intent: "fast" }, { intent: "task_queue", create: { dispatch: "reliable" } }])(
+test.each([{ intent: "fast" }, { intent: "task_queue", create: { intent: "audit_log" } }])(
   "subscribe rejects %j",
   async (options) => {
     await using danube = connect("http://127.0.0.1:1");
