@@ -8,7 +8,7 @@ import { isStatusFailure } from "../transport/call-failure.ts";
 /** A name that no subscription has. */
 export const noSubscription = "danube-js: no subscription";
 /** An offset that no message has. */
-const noOffset = 2n ** 64n - 1n;
+export const noOffset: bigint = 2n ** 64n - 1n;
 /** How long a Nack may wait for its subscription, apart from the network. */
 const queueWaitMs = 400;
 

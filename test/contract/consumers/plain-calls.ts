@@ -276,7 +276,7 @@ const pauseCases: Case[] = [
       const isOpen = async ({ msgId }: StreamMessage) =>
         (await over.consumers.extendVisibility({ subscriptionName: "s", ...(msgId && { msgId }) })).success;
       await first.ack(held[0]);
-      const msgId = held[1].msgId && { ...held[1].msgId, topicOffset: 2n ** 63n };
+      const msgId = held[1].msgId && { ...held[1].msgId, topicOffset: 2n ** 64n - 1n };
       await first.nack({ ...held[1], ...(msgId && { msgId }) });
       equal([await isOpen(held[0]), await isOpen(held[1])], [false, true]);
       await sendAll("3");

@@ -268,7 +268,8 @@ export const scenarios: fc.Arbitrary<Scenario> = fc
     failover,
   )
   .map(feasible)
-  .map(withReplica);
+  .map(withReplica)
+  .map(withLongJob);
 
 const replicaDelaysMs = [0, 10, 40, 200, 760];
 
@@ -279,6 +280,16 @@ function withReplica(scenario: Scenario): Scenario {
   return script && cluster.brokers > 1 && replicaAfterMs !== undefined
     ? { ...scenario, script: { ...script, replicaAfterMs } }
     : scenario;
+}
+
+/** Gives half of the shared services without slow jobs a long one, and a replica to which they can hand messages back. */
+function withLongJob(scenario: Scenario): Scenario {
+  const services = scenario.services.map((spec) =>
+    spec.type === "shared" && spec.slowJobs === 0 && scenario.seed % 2 === 1
+      ? { ...spec, replicas: Math.max(2, spec.replicas), slowJobs: 1, slowJobMs: 40_000 }
+      : spec,
+  );
+  return { ...scenario, services };
 }
 
 const maxBytesPerPublisher = 6_000_000;

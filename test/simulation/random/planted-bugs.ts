@@ -11,6 +11,12 @@ interface PlantedBug {
   needs?(scenario: Scenario): boolean;
 }
 
+function hasLongJobAndReplicas({ topic, services, events }: Scenario): boolean {
+  const shared = services.filter(({ type, replicas }) => type === "shared" && replicas > 1);
+  const hasLongJob = shared.some(({ slowJobs, slowJobMs }) => slowJobs === 1 && slowJobMs > 20_000);
+  return topic.dispatch === "reliable" && events.length === 0 && hasLongJob;
+}
+
 /** One-line bugs that the random scenarios must find. They show that the invariants can fail. */
 export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   "ordered-sends-overlap": {
@@ -84,6 +90,18 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     replacement: "",
     needs: ({ topic, services }) =>
       topic.dispatch === "reliable" && services.some(({ slowJobs, slowJobMs }) => slowJobs > 0 && slowJobMs > 30_000),
+  },
+  "busy-replica-keeps-its-messages": {
+    file: "consumer/partition/session.ts",
+    original: "this.#handBack?.tick();",
+    replacement: "",
+    needs: hasLongJobAndReplicas,
+  },
+  "paused-consumer-is-removed": {
+    file: "consumer/partition/hand-back/paused-consumers.ts",
+    original: "void (paused && this.verify(paused, signal));",
+    replacement: "void (paused && this.#session.driver.closeConsumer(paused, signal));",
+    needs: hasLongJobAndReplicas,
   },
   "aborted-job-is-acknowledged": {
     file: "consumer/dispatch/run.ts",

@@ -41,3 +41,11 @@ test("a vanished replica does not excuse discarded messages", async () => {
   expect(discarded).not.toEqual([]);
   expect(violations.filter(({ kind }) => kind === "message lost").map(({ send }) => send?.id)).toEqual(discarded);
 });
+
+test.each([
+  ["busy-replica-keeps-its-messages", "free replica unused"],
+  ["paused-consumer-is-removed", "started message moved"],
+])("the invariants of handing back find the bug %s", async (bug, kind) => {
+  const { violations } = await check(load("long-job-halts-the-other-replicas"), await plant(bug));
+  expect(violations.map((violation) => violation.kind)).toContain(kind);
+});

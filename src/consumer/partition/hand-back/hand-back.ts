@@ -1,5 +1,6 @@
 import type { FailurePolicy } from "../../../admin/admin.ts";
 import { now } from "../../../lib/time.ts";
+import { noOffset } from "../../../provisioning/loaded-subscription.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../../delivery.ts";
 import type { Workload } from "../../dispatch/workload.ts";
@@ -26,8 +27,6 @@ const expiryMarginMs = 60_000;
 /** How long to wait after the broker has refused a second consumer. */
 const successorRetryMs = 10_000;
 const maxConcurrentCalls = 64;
-/** An offset that no message has. */
-const unusedOffset = 2n ** 63n;
 
 /** What the partitions of a subscription have in common. */
 export interface HandBackContext {
@@ -135,11 +134,11 @@ export class HandBack {
       return this.#resumeIfFree(stream, signal);
     }
     const [oldest] = waiting;
-    const hasPurpose = !isPaused || waiting.some(isFirstDelivery);
+    const hasPurpose = !isPaused || waiting.some(mayMove);
     if (!oldest || !waiting.some(isOverdue) || !hasPurpose || !this.#isSearchDue(ledger)) {
       return;
     }
-    const share = () => this.#shareOf(this.#workload.waiting().filter(isFirstDelivery).length);
+    const share = () => this.#shareOf(this.#workload.waiting().filter(mayMove).length);
     if (this.#quota && !(await this.#quota.isAvailable(share, signal))) {
       return;
     }
@@ -180,7 +179,7 @@ export class HandBack {
 
   /** Finds out whether a proxy refuses Nack, before any message depends on the call. */
   async #checkNack({ owner }: ConsumerStream, { msgId }: DeliveredMessage): Promise<boolean> {
-    const probe = { msgId: msgId && { ...msgId, topicOffset: unusedOffset } };
+    const probe = { msgId: msgId && { ...msgId, topicOffset: noOffset } };
     this.#mayNack ??= await this.#session.driver.nack(owner, probe).catch(() => undefined);
     return this.#mayNack === true;
   }
@@ -197,7 +196,7 @@ export class HandBack {
   async #handBack(stream: ConsumerStream, ledger: Ledger, signal: AbortSignal): Promise<boolean> {
     // After a restart or a seek, the offsets may be those of messages that other replicas are handling.
     const [policy, isOwner] = await Promise.all([this.#readPolicy(0), this.#consumers.verify(stream, signal)]);
-    const candidates = policy && isOwner ? this.#waiting(ledger).filter(isFirstDelivery) : [];
+    const candidates = policy && isOwner ? this.#waiting(ledger).filter(mayMove) : [];
     const newest = candidates.at(-1);
     if (!policy || !newest) {
       return false;
@@ -257,8 +256,9 @@ function isOverdue({ attempts, deliveredAt }: Delivery): boolean {
   return attempts === 0 && now() - deliveredAt >= maxWaitMs;
 }
 
-function isFirstDelivery({ latestDeliveryCount }: Delivery): boolean {
-  return latestDeliveryCount === 1;
+/** After a topic move, even a message that has been counted in a crash arrives as a first delivery. */
+function mayMove({ latestDeliveryCount, crashRecord }: Delivery): boolean {
+  return latestDeliveryCount === 1 && crashRecord === undefined;
 }
 
 /** Makes one call for each message, for as long as the consumer lasts. Ignores failures. */

@@ -2,6 +2,7 @@ import type { History } from "../history.ts";
 import { Analysis, type Invariant, type Violation } from "./analysis.ts";
 import * as delivery from "./delivery.ts";
 import * as growth from "./growth.ts";
+import * as handBack from "./hand-back.ts";
 import * as handling from "./handling.ts";
 import * as health from "./health.ts";
 import * as when from "./preconditions.ts";
@@ -28,6 +29,8 @@ const invariants: readonly (readonly [Invariant, when.Precondition])[] = [
   [handling.messagesAreHandledOnce, when.forbidsDuplicates],
   [handling.handlingOrderHolds, handling.promisesOrder],
   [handling.concurrencyIsLimited, when.hasServices],
+  [handBack.startedMessagesStay, handBack.hasUndisturbedReplicas],
+  [handBack.workGoesToFreeReplicas, handBack.hasOneLongJob],
   [requests.requestsGetReplies, when.hasRequests],
   [health.callsDoNotFail, when.forbidsErrors],
   [health.healthyApplicationsAreSilent, when.isHealthy],
