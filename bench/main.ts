@@ -76,7 +76,7 @@
 //
 // Consumers read reliable topics through a shared subscription, using the basic loop of each client. A separate process
 // publishes while fewer than 192 messages are in flight, so that no backlog builds up.
-// The broker's window (dispatch.max_unacked_messages, default 10) determines the bottleneck. The plain server has a
+// The broker's window (10, until this client enlarges it to 127) determines the bottleneck. The plain server has a
 // window of 1,000 and sends as fast as messages are acknowledged. If nats-server is installed, that row is compared
 // with nats.js, which reads an in-memory stream and acknowledges each message. Latency is measured with one message in
 // flight. With --against, each checkout consumes the messages of its own default producer.

@@ -1,16 +1,17 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { SubscriptionPoisonPolicy as Poison, TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
+import { defaultWindow, maxWindow } from "../../wire/window.ts";
 import { resolvePolicy } from "../consumers/failure-policy.ts";
 import { listSubscriptionNames, setFailurePolicy, setWindow } from "../state/subscriptions.ts";
 import { publishDeadLetter } from "../topics/dead-letters.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
 import { checkOwner } from "./routing.ts";
 
-const maxWindow = 10_000;
-
 export function registerSubscriptions(router: ConnectRouter, options: AdminServiceOptions): void {
   const { broker, clusterContext, intercept } = options;
   const { metadata, dispatch } = clusterContext;
+  // The default of real brokers is fixed, so a client would take any other for 10 unless it is reported.
+  const configuredWindow = dispatch.maxUnacked === defaultWindow ? undefined : dispatch.maxUnacked;
   const listNames = (topic: string) => listSubscriptionNames(metadata.topics.get(topic));
 
   /** Builds the ExplainConsumerStall response, without the real broker's human-readable suggestions. */
@@ -103,7 +104,7 @@ export function registerSubscriptions(router: ConnectRouter, options: AdminServi
   );
   router.rpc(method.getSubscriptionDispatchConfig, ({ topic, subscription }, context) =>
     intercept("GetSubscriptionDispatchConfig", context, () => {
-      const maxUnackedMessages = metadata.topics.get(topic)?.windows.get(subscription);
+      const maxUnackedMessages = metadata.topics.get(topic)?.windows.get(subscription) ?? configuredWindow;
       return maxUnackedMessages === undefined ? {} : { dispatchConfig: { maxUnackedMessages } };
     }),
   );

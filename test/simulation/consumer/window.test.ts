@@ -115,7 +115,7 @@ scenario("partitions share the slots, and one that has all the messages gets the
   await publish(cluster, 400);
   await sim.sleep(4_000);
   expect([fleet.peak, await windows()]).toEqual([100, [31, 31, 31, 31]]);
-  await cluster.acknowledged(topic, "workers", { timeoutMs: 60_000 });
+  await cluster.acknowledged(topic, "workers", 60_000);
   fleet.peak = 0;
   await publish(cluster, 150, "job", `${topic}-part-2`);
   await sim.sleep(4_000);
@@ -346,6 +346,15 @@ scenario("messages that would fill the default window do not count as a stall in
   await publish(cluster, 120);
   await sim.sleep(40_000);
   expect(app.warnings().map(({ code }) => code)).toEqual(["ACK_MISSING"]);
+});
+
+scenario.each([2, 100])("the embedded broker's maxUnackedMessages of %d is kept", async (sim, maxUnackedMessages) => {
+  const { cluster } = await setUp(sim, { maxUnackedMessages });
+  await cluster.createTopic(topic);
+  const fleet = await new Fleet(sim, 2_000).add(1, { concurrency: 200 });
+  await publish(cluster, 200);
+  await sim.sleep(5_000);
+  expect(fleet.peak).toBe(maxUnackedMessages);
 });
 
 scenario("deployTopic sets a definition's window, which its consumers keep", async (sim) => {
