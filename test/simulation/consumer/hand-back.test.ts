@@ -211,16 +211,17 @@ scenario("a lone consumer keeps its order, although expired messages leave gaps"
   expect([started, cluster.calls("Nack")]).toEqual([numbered(8), 0]);
 });
 
+// Each partition deals its first message to the same replica.
 scenario.each([
-  [undefined, 3],
+  [0, 3],
   [3, 3],
   [4, 4],
-  [9, 4],
-])("busy replicas share equal jobs of %s partitions in %d rounds", async (sim, partitions, rounds) => {
+  [9, 5],
+])("three replicas share nine equal jobs of %d partitions in %d rounds", async (sim, partitions, rounds) => {
   const { startWorker, send, finish, expectNoRepeats } = await startQueue(sim, partitions ? { partitions } : {});
   await Promise.all([startWorker(), startWorker(), startWorker()]);
   await send(...numbered(9).map((job) => `${job} 10`));
-  await finish(9, partitions === 9 ? 52_000 : rounds * 10_000 + 3_000);
+  await finish(9, rounds * 10_000 + 3_000);
   expectNoRepeats();
 });
 
@@ -400,14 +401,18 @@ scenario("a message whose Nack has failed returns when its consumer resumes", as
 });
 
 scenario("close() does not let a slow Nack hit the delivery to another replica", async (sim) => {
-  const queue = await startQueue(sim, { policy: { maxRedeliveryCount: 1, poisonPolicy: "drop" } });
+  const deadLetterTopic = "/default/dead";
+  const policy = { maxRedeliveryCount: 1, poisonPolicy: "dead-letter", deadLetterTopic } as const;
+  const queue = await startQueue(sim, { policy });
   const { cluster, send } = queue;
-  const { busy } = await queue.occupy({}, ["long 5"]);
-  await send("a", "b");
+  await cluster.createTopic(deadLetterTopic);
+  const { busy } = await queue.occupy({}, ["long 10"]);
+  await send("a 2", "b 2");
   await sim.eventually(() => expect(cluster.calls("Nack")).toBe(1), shortWaitMs);
   await sim.sleep(20);
   cluster.fault({ rpc: "Nack", delayMs: 300 });
   await sim.eventually(() => expect(cluster.calls("Nack")).toBe(2), shortWaitMs);
   await busy.jobs.close({ timeoutMs: 0 });
-  await queue.finish(3, 15_000);
+  await queue.finish(3, 20_000);
+  expect(cluster.messages(deadLetterTopic)).toEqual([]);
 });
