@@ -1,6 +1,6 @@
-// A seek in another process is invisible to this one, which would discard everything that it brings back. A seek requires
-// the consumers to be closed, so each close records where the broker should continue. After a move or a restart, it also
-// repeats acknowledged messages, but it starts with an unacknowledged one.
+// A process whose consumers are closed does not notice a seek, and would discard everything that it brings back. Each
+// close therefore records where the broker should continue. After a move or a restart, it also repeats acknowledged
+// messages, but it starts with an unacknowledged one.
 
 import type { Epoch } from "../../cluster/topics/subscription-epochs.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";

@@ -90,7 +90,9 @@ export class DuplicateFilter {
     const id = this.#isClosed || (this.#isPaused && isNew) ? undefined : this.#handledIds.keyOf(delivery);
     this.#handledIds.confirmedAcks?.observe(delivery);
     const claim = id && this.#claims.get(id);
-    if (claim && claim.holder !== this) {
+    // Only a seek brings a message back to the consumer that still holds it.
+    const isBroughtBack = claim && claim.holder === this && claim.delivery.isLost && claim.delivery.id === delivery.id;
+    if (claim && (claim.holder !== this || isBroughtBack)) {
       // This includes blocked messages, so that the waits for one consumer's claims do not add up.
       claim.isRedelivered ||= claim.delivery.id === delivery.id;
       claim.cancelExpiry ??= this.#scheduleExpiry(id, claim);
@@ -108,7 +110,7 @@ export class DuplicateFilter {
       claim.waiters ??= new Map();
       claim.waiters.set(this, (claim.waiters.get(this) ?? new Set<Delivery>()).add(delivery));
       this.waiting.add(delivery);
-      if (claim.holder !== this && isSingleConsumer(this.#options.type)) {
+      if (isBroughtBack || (claim.holder !== this && isSingleConsumer(this.#options.type))) {
         this.#blockedSources.push(source);
       }
     } else {
@@ -187,6 +189,11 @@ export class DuplicateFilter {
     this.#handledIds.confirmedAcks?.record(progress, isStillOpen);
   }
 
+  /** Lets the messages through that a seek brings back. */
+  onSeek(partition: number | undefined): void {
+    this.#handledIds.recordSeek(partition);
+  }
+
   /** Call this if a stream breaks. A restart or a move then explains repeated messages, and a seek does not. */
   dismissRewind(partition: number | undefined): void {
     this.#handledIds.dismissRewind(partition);
@@ -242,7 +249,12 @@ export class DuplicateFilter {
   /** If the claim on a handled message had expired, spares the consumer that has taken it but not started it yet. */
   #discardSuccessor(id: string, handled: Delivery): void {
     const claim = this.#claims.get(id);
-    if (claim && claim.delivery !== handled && claim.delivery.attempts === 0) {
+    if (
+      claim &&
+      claim.delivery !== handled &&
+      claim.delivery.attempts === 0 &&
+      this.#handledIds.has(claim.delivery, id)
+    ) {
       claim.holder.count++;
       claim.delivery.source.markHandled(claim.delivery);
     }

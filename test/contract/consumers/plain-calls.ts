@@ -6,6 +6,7 @@ import {
   type SubscriberOptions,
   subscriber,
 } from "../../support/grpc-consumers.ts";
+import { sleep } from "../../support/sleep.ts";
 import { equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
 import { move } from "./moves.ts";
@@ -294,7 +295,45 @@ const pauseCases: Case[] = [
   },
 ];
 
+const leaseCases: Case[] = [
+  {
+    name: "an extension is added to the deadline, and a new policy leaves the deadline as it is",
+    needsAdmin: true,
+    async run(context) {
+      const { topic, over, open, sendAll } = await setUp(context);
+      const setAckTimeout = (ackTimeoutMs: number) =>
+        context.admin().subscriptions.setFailurePolicy(topic, "s", { ackTimeoutMs, baseRedeliveryDelayMs: 0 });
+      await setAckTimeout(3_000);
+      const [, stream] = await open();
+      const sentAt = Date.now();
+      await sendAll("0");
+      const [{ msgId }] = (await stream.count(1)) as [StreamMessage];
+      await over.consumers.extendVisibility({ subscriptionName: "s", extensionMs: 1_500n, ...(msgId && { msgId }) });
+      await setAckTimeout(600_000);
+      equal(await deliveriesOf(stream, 2), ["0 #1", "0 #2"]);
+      ok(Date.now() - sentAt >= 4_400, "the redelivery to follow the timeout and the extension");
+    },
+  },
+];
+
 const endedStreamCases: Case[] = [
+  ...(["Exclusive", "Shared", "Failover", "KeyShared"] as const).map(
+    (name): Case => ({
+      name: `a seek makes the broker forget a consumer of type ${name}, but leaves its stream open`,
+      needsAdmin: true,
+      async run(context) {
+        const { topic, open, sendAll } = await setUp(context);
+        const [consumer, stream] = await open({ type: Type[name] });
+        await sendAll("0");
+        await consumer.ack(...(await stream.count(1)));
+        await context.admin().subscriptions.seek(topic, "s", 0);
+        equal(await consumer.health(), "CLOSE");
+        const [, next] = await open({ type: Type[name] });
+        equal(await deliveriesOf(next, 1), ["0 #1"]);
+        equal(await Promise.race([stream.ended, sleep(300).then(() => "open")]), "open");
+      },
+    }),
+  ),
   {
     name: "a stream ends when its topic is deleted",
     needsAdmin: true,
@@ -342,5 +381,6 @@ export const plainCallCases: Case[] = [
   ...redeliveryCases,
   ...standbyCases,
   ...pauseCases,
+  ...leaseCases,
   ...endedStreamCases,
 ].map((testCase) => ({ ...testCase, knowsBrokers: true }));

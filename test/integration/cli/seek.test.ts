@@ -43,12 +43,12 @@ test("subscriptions seek reports each partition, and accepts an offset only for 
   );
 });
 
-test("subscriptions seek moves nothing if the position is invalid or a consumer is connected", async () => {
-  const { broker, danube, seek } = await start();
-  await danube.subscribe(billing);
-  expect([await seek(topic, "billing", "yesterday"), await seek(topic, "billing", "beginning")]).toEqual([
-    { code: 2, stdout: "", stderr: expect.stringContaining("POSITION must be beginning, next,") },
-    { code: 1, stdout: "", stderr: expect.stringContaining("EXCLUSIVE_CONSUMER") },
-  ]);
+test("subscriptions seek moves nothing if the position is invalid", async () => {
+  const { broker, seek } = await start();
+  expect(await seek(topic, "billing", "yesterday")).toEqual({
+    code: 2,
+    stdout: "",
+    stderr: expect.stringContaining("POSITION must be beginning, next,"),
+  });
   expect(broker.calls("SeekSubscription")).toBe(0);
 });

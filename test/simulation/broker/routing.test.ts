@@ -92,11 +92,10 @@ scenario.each([
   const stream = consumer.receive();
   await cluster.publish(topic, "0");
   await stream.count(1);
-  // The admin client refuses to seek while a consumer is connected.
   const admin = createClient(TopicAdmin, sim.spawn().modules.createTransport(cluster.adminUrl));
   await admin.seekSubscription({ topic, subscription: "s", toOffset: 0n });
   expect(await consumer.health()).toBe("CLOSE");
-  expect(await Promise.race([stream.ended, sim.sleep(1_000).then(() => "open")])).toBe(expected);
+  expect(await Promise.race([stream.ended, sim.sleep(60_000).then(() => "open")])).toBe(expected);
 });
 
 scenario("the methods of the embedded broker accept a short topic name", async (sim) => {

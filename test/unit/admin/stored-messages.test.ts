@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { numberedTexts } from "../../support/collect.ts";
-import { createFixture, denied, failure, pollOptions, texts } from "../../support/fixture.ts";
+import { createFixture, denied, failure, texts } from "../../support/fixture.ts";
 
 const topic = "/default/jobs";
 const workers = { topic, subscription: "workers" };
@@ -27,15 +27,13 @@ describe.each([1, 3])("%i brokers", { timeout: 30_000 }, (brokers) => {
     expect(await admin.subscriptions.seek(topic, "workers", "next")).toEqual([{ topic, offset: 250 }]);
   });
 
-  test("seek() moves the cursor of a subscription that has no consumers", async () => {
+  test("seek() moves the cursor of a subscription", async () => {
     const { admin, danube, broker } = await createFixture({ brokers });
     const first = await danube.subscribe({ ...workers, create: { ...create, partitions: 2 } });
     await Promise.all(["a", "b"].map((text) => broker.publish(topic, text)));
     await texts(first, 2);
-    const rewind = () => admin.subscriptions.seek(topic, "workers", "beginning");
-    await expect(rewind()).rejects.toMatchObject({ code: "EXCLUSIVE_CONSUMER" });
     await first.close();
-    await expect.poll(rewind, pollOptions).toHaveLength(2);
+    expect(await admin.subscriptions.seek(topic, "workers", "beginning")).toHaveLength(2);
     expect((await texts(await danube.subscribe(workers), 2)).sort()).toEqual(["a", "b"]);
   });
 

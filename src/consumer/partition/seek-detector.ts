@@ -1,0 +1,96 @@
+import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
+import { type AckProgress, offsetOf } from "../delivery.ts";
+import { type ConsumerStream, streamEndDelayMs } from "./consumer-stream.ts";
+import type { SessionView } from "./interfaces.ts";
+
+/** A consumer that the broker still serves after this time has not been replaced by an overlapping Subscribe. */
+const establishedAfterMs = 1_000;
+
+/**
+ * Tells a seek from the other events after which a broker repeats acknowledged messages. No message or call reveals one.
+ *
+ * A seek makes the broker forget the consumer, but leaves its stream open (`seek-leaves-stream-open`). A crash or a restart
+ * breaks the connection, and a move or a CloseConsumer ends the stream. The only other cause is that the first Subscribe
+ * calls after a load have overlapped, which affects only a new consumer.
+ *
+ * A session that was not reading has no such evidence. It infers a seek if the same broker, on the same connection,
+ * starts again with a message that was acknowledged.
+ */
+export class SeekDetector {
+  #openedAt = 0;
+  #isEstablished = false;
+  /** Whether the consumer follows a restart or a move, after which all replicas subscribe at once. */
+  #followsReload = false;
+  /** The latest stream that has outlived its consumer. */
+  #orphaned: ConsumerStream | undefined;
+  /** Set while the next messages may reveal a seek during an absence. */
+  #progressBeforeAbsence: AckProgress | undefined;
+
+  /** Call when a health check has confirmed the consumer. */
+  onAlive(): void {
+    this.#isEstablished = true;
+  }
+
+  /** Call when the broker has forgotten the consumer of a stream, and end the stream only afterwards. */
+  async onForgotten({ closing }: SessionView, stream: ConsumerStream): Promise<void> {
+    // The end of the stream may still be on its way.
+    await closing.withSignal((signal) => sleep(2 * streamEndDelayMs, signal));
+    if (!stream.result && !stream.call?.isConnectionReplaced() && (this.#isEstablished || !this.#followsReload)) {
+      this.#orphaned = stream;
+    }
+  }
+
+  /** Call before `opened` becomes the session's stream. */
+  onOpen(session: SessionView, opened: ConsumerStream): void {
+    const previous = session.stream;
+    if (previous?.consumerId === opened.consumerId) {
+      return;
+    }
+    const isSameBroker = previous !== undefined && previous.owner.brokerUrl === opened.owner.brokerUrl;
+    const isSeek = isSameBroker && previous === this.#orphaned;
+    const wasAbsent = isSameBroker && hasLeft(session) && !previous.call?.isConnectionReplaced();
+    if (isSeek) {
+      reportSeek(session, this.#isEstablished);
+    }
+    this.#progressBeforeAbsence = wasAbsent && !isSeek ? session.messages?.ledger.ackProgress(true) : undefined;
+    this.#followsReload = previous !== undefined && !isSeek && !wasAbsent;
+    this.#orphaned = undefined;
+    this.#openedAt = now();
+    this.#isEstablished = false;
+  }
+
+  /** Call before the ledger receives the message. */
+  onMessage(session: SessionView, message: DeliveredMessage): void {
+    this.#isEstablished ||= now() - this.#openedAt >= establishedAfterMs;
+    const progress = this.#progressBeforeAbsence;
+    if (!progress || message.deliveryCount > 1) {
+      return;
+    }
+    this.#progressBeforeAbsence = undefined;
+    const offset = offsetOf(message);
+    const isOld = offset <= progress.offset && message.publishTime <= progress.publishTime;
+    // A topic that is loaded again continues with its first unacknowledged message.
+    if (isOld && !progress.pendingOffsets.includes(offset)) {
+      reportSeek(session, false);
+    }
+  }
+}
+
+/** Whether the session itself has given up its latest stream, or is replacing it. */
+function hasLeft({ isStandby, stream }: SessionView): boolean {
+  return isStandby || !stream?.result || stream.result.kind === "resubscribe";
+}
+
+/** Only with proof are the unfinished messages given up, because that aborts their handlers. */
+function reportSeek(session: SessionView, isProven: boolean): void {
+  const { dispatch, messages, options } = session;
+  if (dispatch !== "non-reliable") {
+    options.listener.onEvent?.({ type: "seek", partition: options.partition });
+    messages?.ledger.forgetAcks();
+    if (isProven) {
+      session.markLost(messages?.ledger.removeUnacked());
+    }
+  }
+}
