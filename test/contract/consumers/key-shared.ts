@@ -1,6 +1,6 @@
 import type { Message, SubscribeOptions, Subscription } from "@danube-messaging/client";
 import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
-import { codeOf, equal, ok } from "../assert.ts";
+import { equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
 
 type Dispatch = "reliable" | "non-reliable";
@@ -211,7 +211,11 @@ export const keySharedCases: Case[] = [
       }
       await collector.until(3);
       equal(collector.texts(), [texts.slice(3)]);
-      equal(await codeOf(connect().subscribe({ ...options, name: "another" })), "EXCLUSIVE_CONSUMER");
+      // A consumer with another name is accepted, and waits.
+      const another = await connect().subscribe({ ...options, name: "another" });
+      await send("last");
+      await collector.until(4);
+      equal([another.status().ready, another.status().received], [true, 0]);
     },
   },
 ];

@@ -3,8 +3,10 @@ import { cellsCovering, shardOf } from "../../support/tables.ts";
 import { allCells, testCells } from "./table.ts";
 
 const cells = allCells();
-// A failover subscription differs from an exclusive one only on the wire.
-const distinctCells = cells.filter(({ type }) => type !== "failover");
+// Without a standby, a failover subscription behaves like an exclusive one.
+const distinctCells = cells.filter(
+  ({ type, disturbance }) => type !== "failover" || ["takeover", "standby under traffic"].includes(disturbance.name),
+);
 const sample = cellsCovering(
   distinctCells,
   ["disturbance", "dispatch", "path"],
