@@ -1,5 +1,5 @@
 // Serves a web page that starts jobs, shows their progress, and cancels them.
-// Run only one replica: it keeps the jobs in memory, and replicas would each receive only some of the progress reports.
+// It keeps the jobs in memory, so a second server is only a standby.
 // Run it with: node examples/agent/server.ts
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
@@ -11,11 +11,9 @@ import { connect, isDanubeError } from "@danube-messaging/client";
 import { brokers, type Job, jobs, type Progress, progress } from "./jobs.ts";
 
 const danube = connect(brokers);
-const { send } = await danube.createProducer({ topic: jobs, subscriptions: [{ name: "workers" }] });
+const { send } = await danube.createProducer(jobs.producer);
 const reports = await danube.subscribe({
-  topic: progress,
-  subscription: "page",
-  create: { dispatch: "reliable" },
+  ...progress.consumers.page,
   deadLetter: (_, error) => console.error("skipped a progress report:", error),
 });
 
@@ -41,7 +39,7 @@ async function route(request: IncomingMessage, response: ServerResponse): Promis
     response.writeHead(201).end(job.id);
   } else if (method === "DELETE" && url.startsWith("/jobs/")) {
     const id = url.slice("/jobs/".length);
-    await danube.cancel({ topics: [jobs], task: id });
+    await danube.cancel({ topics: [jobs.producer.topic], task: id });
     show({ id, canceled: true });
     response.writeHead(204).end();
   } else if (url === "/events") {

@@ -1,4 +1,5 @@
 // A worker for long-running jobs. If you kill it, the next worker resumes after the last completed step.
+// Start as many as you like: a busy worker hands its waiting jobs to a free one.
 // Run it with: node examples/agent/worker.ts
 import process from "node:process";
 import { setTimeout } from "node:timers";
@@ -16,13 +17,8 @@ async function work(step: string, question: string, signal: AbortSignal): Promis
 
 const danube = connect(brokers);
 try {
-  const reports = await danube.createProducer({ topic: progress, subscriptions: [{ name: "page" }] });
-  const queue = await danube.subscribe({
-    topic: jobs,
-    subscription: "workers",
-    create: { dispatch: "reliable" },
-    deadLetter: "/default/dead-agent-jobs",
-  });
+  const reports = await danube.createProducer(progress.producer);
+  const queue = await danube.subscribe(jobs.consumers.workers);
   for (const name of ["SIGINT", "SIGTERM"]) {
     process.on(name, () => queue.stop({ timeoutMs: 0 }));
   }
@@ -33,6 +29,9 @@ try {
       const { id, question } = message.json<Job>();
       const notes = message.checkpoint?.json<string[]>() ?? [];
       const report = () => reports.send(JSON.stringify({ id, notes, steps: steps.length } satisfies Progress));
+      if (message.deliveryCount > 1) {
+        console.log(`continuing a job after step ${notes.length}, in delivery ${message.deliveryCount}`);
+      }
       signal.addEventListener("abort", () => console.log(`${id} canceled`));
       // The previous worker may have crashed between its checkpoint and its report.
       await report();
@@ -44,7 +43,7 @@ try {
       }
     },
     // The timeout ends a step that hangs. Its retry resumes at the checkpoint.
-    { concurrency: 4, order: "none", handlerTimeoutMs: 600_000 },
+    { concurrency: 20, order: "none", handlerTimeoutMs: 600_000 },
   );
 } catch (error) {
   console.error(error);

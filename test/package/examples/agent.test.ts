@@ -13,13 +13,14 @@ async function serve(stepMs: number) {
   const server = start("server");
   await server.prints("open ");
   const [, url] = /open (\S+)/.exec(server.output) ?? [];
-  const id = await (await fetch(`${url}/jobs`, { method: "POST", body: "why" })).text();
+  const post = async () => (await fetch(`${url}/jobs`, { method: "POST", body: "why" })).text();
+  const id = await post();
   async function readFirstEvent() {
     for await (const chunk of (await fetch(`${url}/events`)).body ?? []) {
       return JSON.parse(new TextDecoder().decode(chunk).split("data: ")[1] as string);
     }
   }
-  return { broker, start, url, id, readFirstEvent };
+  return { broker, start, url, id, post, readFirstEvent };
 }
 
 test("completes a job even if workers are killed", async () => {
@@ -54,6 +55,15 @@ test("completes a job even if workers are killed", async () => {
   await expect.poll(readFirstEvent, pollOptions).toMatchObject({ id, notes });
   expect(startCount).toBeLessThanOrEqual(notes.length + 3);
   expect(last.output).not.toContain(id);
+});
+
+test("two workers run 40 jobs at once", async () => {
+  const { start, post } = await serve(60_000);
+  const workers = [start("worker"), start("worker")];
+  await Promise.all(workers.map((worker) => worker.prints("waiting for jobs")));
+  await Promise.all(Array.from({ length: 44 }, post));
+  const runningJobs = () => workers.map(({ output }) => output.match(/ plan$/gm)?.length);
+  await expect.poll(runningJobs, pollOptions).toEqual([20, 20]);
 });
 
 test("cancels a running job with an HTTP DELETE request", async () => {

@@ -14,6 +14,7 @@ interface Worker {
   topic: string;
   subscription: string;
   type?: "exclusive";
+  intent?: "task_queue";
   /** Default: bytes that are neither JSON nor UTF-8. */
   bad?: string | Uint8Array;
   /** The topic that receives the bad message. Unset if the worker can handle it. */
@@ -98,15 +99,17 @@ const workers: Record<string, Worker> = {
     args: example("agent/worker"),
     topic: "agent-jobs",
     subscription: "workers",
-    deadLetter: "dead-agent-jobs",
+    intent: "task_queue",
+    deadLetter: "agent-jobs-dlq",
   },
 };
 
 test.each(Object.entries(workers))("%s gets past a bad message", async (_, worker) => {
-  const { args, subscription, type, bad = Uint8Array.of(0, 255), deadLetter, count } = worker;
+  const { args, subscription, type, intent, bad = Uint8Array.of(0, 255), deadLetter, count } = worker;
   const topic = `/default/${worker.topic}`;
   const { broker, danube } = await createFixture();
-  const { send } = await danube.createProducer({ topic, subscriptions: [{ name: subscription, type }] });
+  const subscriptions = [{ name: subscription, type }];
+  const { send } = await danube.createProducer({ topic, subscriptions, create: intent && { intent } });
   for (const payload of [...good.slice(0, 3), bad, ...good.slice(3)]) {
     await send(payload);
   }
