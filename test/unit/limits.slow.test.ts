@@ -86,9 +86,11 @@ test("acknowledges messages from more than 100 producers", async () => {
   expect(warningsOf(danube)).toEqual([]);
 });
 
+const message = { publishTime: 1 };
+
 test("remembers at least 50,000 and at most 100,000 deduplication IDs", () => {
   const handled = new HandledIds(topic, "limits", "cluster");
-  const deliveries = range(100_001).map((i) => ({ customId: `row ${i}` }) as Delivery);
+  const deliveries = range(100_001).map((i) => ({ customId: `row ${i}`, message }) as Delivery);
   const keyOf = (delivery: Delivery) => handled.keyOf(delivery) as string;
   for (const delivery of deliveries) {
     handled.add(delivery, keyOf(delivery));
@@ -100,7 +102,7 @@ test("remembers at least 50,000 and at most 100,000 deduplication IDs", () => {
 test("a Worker request remembers 10,000 deduplication IDs whose Ack is unconfirmed", () => {
   const handled = new HandledIds(topic, "unconfirmed", "cluster", new Map());
   const source = { dispatch: "reliable" };
-  const deliveries = range(10_001).map((i) => ({ customId: `row ${i}`, source }) as Delivery);
+  const deliveries = range(10_001).map((i) => ({ customId: `row ${i}`, message, source }) as Delivery);
   const keyOf = (delivery: Delivery) => handled.keyOf(delivery) as string;
   for (const delivery of deliveries) {
     handled.add(delivery, keyOf(delivery));

@@ -49,7 +49,7 @@ async function crash(sim: Simulation) {
   async function seek(): Promise<void> {
     await sim.until(() => Number.isFinite(reportedStart()), 60_000);
     await orders.close();
-    // Like the CLI, another process: a seek in the consumer's process would clear its handled IDs.
+    // Like the CLI, this is another process.
     await sim.spawn().connectAdmin().subscriptions.seek(topic, subscription, new Date(reportedStart()));
     await subscribe();
   }
