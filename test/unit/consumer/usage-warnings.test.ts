@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { createStallMonitor } from "../../../src/cluster/health/stall-monitor.ts";
-import { createDeadLetterPublisher } from "../../../src/consumer/dead-letters/publisher.ts";
+import { createTopicPublisher } from "../../../src/consumer/dead-letters/topic-publisher.ts";
 import { detectStalls } from "../../../src/consumer/diagnostics/stalls.ts";
 import type { ResolvedSubscribeOptions } from "../../../src/consumer/options.ts";
 import { connect, type Message, type RunOptions } from "../../../src/entries/main.ts";
@@ -87,18 +87,10 @@ describe("timed warnings", () => {
     const options = { topic, deadLetter: "/default/dead" } as ResolvedSubscribeOptions;
     const createFakeProducer = async () => ({ send() {}, async close() {} }) as never;
     const producers = { create: async () => ({ producer: await createFakeProducer() }) } as never;
-    const letters = createDeadLetterPublisher({ producers }, log, options);
-    if (!letters) {
-      throw new Error("expected a dead-letter handler");
-    }
+    const letters = createTopicPublisher({ producers }, log, options, "/default/dead");
     const send = async (count: number) => {
       for (let i = 0; i < count; i++) {
-        await letters.publish(
-          {} as Message<unknown>,
-          fakePartition().deliver(7),
-          new Error("boom"),
-          new AbortController().signal,
-        );
+        await letters.publish(fakePartition().deliver(7), new Error("boom"), new AbortController().signal);
       }
     };
     await send(3);
@@ -115,7 +107,7 @@ describe("timed warnings", () => {
     expect(warnings.splice(0)).toEqual([expect.stringMatching(/^2 more .* Error: boom \(303 in total\)$/)]);
     expect(vi.getTimerCount()).toBe(0);
     await send(1);
-    await letters.close?.();
+    await letters.close();
     expect(warnings.splice(0)).toEqual([expect.stringMatching(/^1 more .* \(304 in total\)$/)]);
     expect(vi.getTimerCount()).toBe(0);
     expect(log.warnings()).toHaveLength(100);
