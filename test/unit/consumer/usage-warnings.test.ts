@@ -3,7 +3,7 @@ import { createStallMonitor } from "../../../src/cluster/health/stall-monitor.ts
 import { createTopicPublisher } from "../../../src/consumer/dead-letters/topic-publisher.ts";
 import { detectStalls } from "../../../src/consumer/diagnostics/stalls.ts";
 import type { ResolvedSubscribeOptions } from "../../../src/consumer/options.ts";
-import { connect, type Message, type RunOptions } from "../../../src/entries/main.ts";
+import { connect, type RunOptions } from "../../../src/entries/main.ts";
 import { createEventLog } from "../../../src/events.ts";
 import { startBroker } from "../../../src/testing/start.ts";
 import type { BrokerOptions } from "../../../src/testing/types.ts";
