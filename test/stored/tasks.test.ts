@@ -83,7 +83,7 @@ describe.each([
       readCrashRecord({
         id,
         source: { subscription },
-        message: { attributes: { ...attributes }, deliveryCount: 4 },
+        message: { attributes: { ...attributes }, deliveryCount: 2 },
       } as unknown as Delivery);
     expect(read(id, subscription)).toEqual({ crashes: 3, sharedTurns: 0 });
     expect([read(`${id}0`, subscription), read(id, "index")]).toEqual([undefined, undefined]);
