@@ -190,8 +190,8 @@ export class DuplicateFilter {
   }
 
   /** Lets the messages through that a seek brings back. */
-  onSeek(partition: number | undefined): void {
-    this.#handledIds.recordSeek(partition);
+  onSeek(partition: number | undefined, openedAt: number): void {
+    this.#handledIds.recordSeek(partition, openedAt);
   }
 
   /** Call this if a stream breaks. A restart or a move then explains repeated messages, and a seek does not. */

@@ -10,6 +10,9 @@ interface Seek {
   readonly publishTime: number;
 }
 
+/** The time within which all consumers of a process notice the same seek. */
+const noticedWithinMs = 5_000;
+
 const seeksByEpoch = new WeakMap<Epoch, Seeks>();
 
 export function seeksOf(epoch: Epoch): Seeks {
@@ -31,10 +34,14 @@ export class Seeks {
     this.#publishTime = Math.max(this.#publishTime, message.publishTime);
   }
 
-  record(partition: number | undefined): void {
+  /** @param openedAt When the consumer that has noticed the seek was opened. */
+  record(partition: number | undefined, openedAt: number): void {
     this.#latest ??= new Map();
-    const count = (this.#latest.get(partition)?.count ?? 0) + 1;
-    this.#latest.set(partition, { count, at: now(), publishTime: this.#publishTime });
+    const latest = this.#latest.get(partition);
+    const isRecorded = latest && openedAt < latest.at && now() - latest.at < noticedWithinMs;
+    if (!isRecorded) {
+      this.#latest.set(partition, { count: (latest?.count ?? 0) + 1, at: now(), publishTime: this.#publishTime });
+    }
   }
 
   /** Returns 0 unless a seek may have brought back the message. */

@@ -21,8 +21,8 @@ const establishedAfterMs = 1_000;
 export class SeekDetector {
   #openedAt = 0;
   #isEstablished = false;
-  /** Whether the consumer follows a restart or a move, after which all replicas subscribe at once. */
-  #followsReload = false;
+  /** Whether other replicas may be subscribing at the same time: after a restart or a move, or to set the start position. */
+  #mayBeReplaced = false;
   /** The latest stream that has outlived its consumer. */
   #orphaned: ConsumerStream | undefined;
   /** Set while the next messages may reveal a seek during an absence. */
@@ -37,7 +37,7 @@ export class SeekDetector {
   async onForgotten({ closing }: SessionView, stream: ConsumerStream): Promise<void> {
     // The end of the stream may still be on its way.
     await closing.withSignal((signal) => sleep(2 * streamEndDelayMs, signal));
-    if (!stream.result && !stream.call?.isConnectionReplaced() && (this.#isEstablished || !this.#followsReload)) {
+    if (!stream.result && !stream.call?.isConnectionReplaced() && (this.#isEstablished || !this.#mayBeReplaced)) {
       this.#orphaned = stream;
     }
   }
@@ -52,10 +52,10 @@ export class SeekDetector {
     const isSeek = isSameBroker && previous === this.#orphaned;
     const wasAbsent = isSameBroker && hasLeft(session) && !previous.call?.isConnectionReplaced();
     if (isSeek) {
-      reportSeek(session, this.#isEstablished);
+      reportSeek(session, this.#openedAt, this.#isEstablished);
     }
     this.#progressBeforeAbsence = wasAbsent && !isSeek ? session.messages?.ledger.ackProgress(true) : undefined;
-    this.#followsReload = previous !== undefined && !isSeek && !wasAbsent;
+    this.#mayBeReplaced = previous ? !isSeek && !wasAbsent : session.options.seeksToStart === true;
     this.#orphaned = undefined;
     this.#openedAt = now();
     this.#isEstablished = false;
@@ -73,7 +73,7 @@ export class SeekDetector {
     const isOld = offset <= progress.offset && message.publishTime <= progress.publishTime;
     // A topic that is loaded again continues with its first unacknowledged message.
     if (isOld && !progress.pendingOffsets.includes(offset)) {
-      reportSeek(session, false);
+      reportSeek(session, this.#openedAt, false);
     }
   }
 }
@@ -84,10 +84,10 @@ function hasLeft({ isStandby, stream }: SessionView): boolean {
 }
 
 /** Only with proof are the unfinished messages given up, because that aborts their handlers. */
-function reportSeek(session: SessionView, isProven: boolean): void {
+function reportSeek(session: SessionView, openedAt: number, isProven: boolean): void {
   const { dispatch, messages, options } = session;
   if (dispatch !== "non-reliable") {
-    options.listener.onEvent?.({ type: "seek", partition: options.partition });
+    options.listener.onEvent?.({ type: "seek", partition: options.partition, openedAt });
     messages?.ledger.forgetAcks();
     if (isProven) {
       session.markLost(messages?.ledger.removeUnacked());

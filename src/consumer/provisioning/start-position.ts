@@ -21,6 +21,10 @@ interface Start {
   readonly from?: Position | undefined;
 }
 
+export function needsSeek(from: Position | undefined): from is Date | number {
+  return from !== undefined && from !== "next" && from !== "beginning";
+}
+
 /**
  * Moves the cursor of a new subscription to a time or an offset, which Subscribe cannot specify. This happens before the
  * first Subscribe, so that a crash between the two calls cannot leave the cursor at the wrong position. Two replicas
@@ -28,11 +32,11 @@ interface Start {
  */
 export async function setStartPosition(
   cluster: Cluster,
-  { topic, subscription, from = "next" }: Start,
+  { topic, subscription, from }: Start,
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
-  if (from === "next" || from === "beginning") {
+  if (!needsSeek(from)) {
     return;
   }
   if (typeof from === "number" && name !== topic) {

@@ -1,7 +1,7 @@
 // A running consumer handles what a seek brings back, but still discards all other repeats.
 
 import { describe, expect } from "vitest";
-import type { Position, SubscribeOptions } from "../../../src/entries/main.ts";
+import type { Handler, Position, SubscribeOptions } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { ownerOf, setUp } from "../fixture.ts";
@@ -42,6 +42,12 @@ async function open(sim: Simulation, type: SubscribeOptions["type"], broker?: Br
   return { cluster, app, danube, send, texts, subscribe, start, sendAll, handled, seek };
 }
 
+/** The first message holds back the cursor, so that a broker that loads the topic again repeats all others. */
+function holdFirst(texts: string[]): Handler<Uint8Array> {
+  return ({ text }, { signal }) =>
+    text() === all[0] ? new Promise((_, fail) => signal.addEventListener("abort", fail)) : void texts.push(text());
+}
+
 describe.each(types)("a consumer of type %s", (type) => {
   scenario.each([
     [undefined, false],
@@ -63,13 +69,7 @@ describe.each(types)("a consumer of type %s", (type) => {
       const { cluster, subscribe, texts, sendAll, handled, seek } = await open(sim, type, {
         brokers: event === "restart" ? 1 : 2,
       });
-      // The first message holds back the cursor, so that the broker repeats all others.
-      const subscription = await subscribe();
-      void subscription.run(
-        ({ text }, { signal }) =>
-          text() === all[0] ? new Promise((end) => signal.addEventListener("abort", end)) : void texts.push(text()),
-        { concurrency: 2, order: "none" },
-      );
+      void (await subscribe()).run(holdFirst(texts), { concurrency: 2, order: "none" });
       await sendAll();
       for (let round = 0; round < 2; round++) {
         expect(await handled()).toHaveLength(all.length - 1);
@@ -118,6 +118,21 @@ scenario.each(types)("%s replicas handle each message once after a seek", async 
   await second.close();
   await seek();
   expect([(await handled(15_000)).toSorted(), first.status().ready]).toEqual([all.toSorted(), true]);
+});
+
+scenario("two consumers of one process count a seek once", async (sim) => {
+  const { cluster, app, subscribe, texts, sendAll, handled, seek } = await open(sim, "shared");
+  for (const client of [app.connect(), app.connect()]) {
+    void (await subscribe(client)).run(holdFirst(texts), { concurrency: 2, order: "none" });
+    await sim.sleep(500);
+  }
+  await sendAll();
+  await handled();
+  await seek();
+  expect(await handled()).toHaveLength(all.length - 1);
+  await cluster.kill(0);
+  await cluster.restart(0);
+  expect(await handled(15_000)).toEqual([]);
 });
 
 scenario("a seek of one partition repeats only its messages", async (sim) => {
