@@ -11,7 +11,7 @@ const redeliveryLagMs = 20;
  * Keeps the order at the start of a stream, for a consumer that receives all messages.
  *
  * A broker attaches a stream first, and then schedules the redelivery of the unacknowledged messages. If it processes an
- * Ack or a publish in between, new messages overtake them. A stream that starts with first deliveries is therefore held
+ * Ack or a publish in between, new messages overtake them. The messages with which a stream starts are therefore held
  * for a moment. If an older message follows, the held ones are dropped, because the broker repeats them too.
  */
 export function awaitRedeliveries(listener: ConsumerStreamListener): ConsumerStreamListener {
@@ -48,7 +48,7 @@ export function awaitRedeliveries(listener: ConsumerStreamListener): ConsumerStr
       // Non-reliable messages all have the offset 0.
       const isHeld = first
         ? offsetOf(message) >= offsetOf(first)
-        : startEndsAt !== undefined && now() <= startEndsAt && offsetOf(message) > 0 && message.deliveryCount <= 1;
+        : startEndsAt !== undefined && now() <= startEndsAt && offsetOf(message) > 0;
       startEndsAt = undefined;
       if (isHeld) {
         held.push([message, bytes]);
