@@ -5,7 +5,7 @@ import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
 import { type Delivery, offsetOf } from "../../delivery.ts";
 import type { Workload } from "../../dispatch/workload.ts";
 import type { ConsumerStream } from "../consumer-stream.ts";
-import type { SessionView } from "../interfaces.ts";
+import type { HandBackContext, SessionView } from "../interfaces.ts";
 import type { Ledger } from "../ledger.ts";
 import type { Membership } from "../membership.ts";
 import { FreeReplicas } from "./free-replicas.ts";
@@ -27,12 +27,6 @@ const expiryMarginMs = 60_000;
 /** How long to wait after the broker has refused a second consumer. */
 const successorRetryMs = 10_000;
 const maxConcurrentCalls = 64;
-
-/** What the partitions of a subscription have in common. */
-export interface HandBackContext {
-  readonly workload: Workload;
-  readonly quota: HandBackQuota;
-}
 
 type HandBackSession = PausingSession & Pick<SessionView, "dispatch" | "resolveDispatch" | "markLost">;
 
