@@ -40,6 +40,7 @@ export function observe({ arrivals, held, reader, replicas, partitions, window }
     slots: capacity * replicas,
     partitions,
     isStarved: isFull && !isSequential && reader?.hasIdleSlot?.() === true,
+    observedWindow: window,
     isFast: rate >= minFastRate && reader !== undefined && !held.some(isWaiting),
     messageBytes: isOversized ? heldBytes / held.length : arrivals.messageBytes,
     isOversized,

@@ -66,7 +66,10 @@ export class PartitionWindow {
   /** Stores the `window` option, unless an operator has set another value. */
   async apply(size: number, signal: AbortSignal): Promise<void> {
     this.#checkedSizes.add(size);
-    this.#hasFailed = !((await this.#read(signal)) && (this.#isOperatorValue || (await this.#write(size, signal))));
+    const isRead = await this.#read(signal);
+    // Even the default size is stored, so that consumers without the option keep it.
+    const mustWrite = isRead && !this.#isOperatorValue && (this.#size !== size || size === defaultWindow);
+    this.#hasFailed = !(mustWrite ? await this.#write(size, signal) : isRead);
     if (!this.#hasFailed && this.#size !== size) {
       warnOfOtherWindow(this.#host, String(this.#size));
     }
@@ -203,7 +206,7 @@ export class PartitionWindow {
   }
 
   async #write(size: number, signal: AbortSignal): Promise<boolean> {
-    const isWritten = size === this.#size || (await this.#calls.write(size, signal)) !== undefined;
+    const isWritten = (await this.#calls.write(size, signal)) !== undefined;
     if (isWritten) {
       this.#setSize(size);
     }

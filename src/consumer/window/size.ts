@@ -22,6 +22,8 @@ export interface Demand {
   readonly partitions: number;
   /** Whether the window is full while a slot is idle, as when the other partitions have no messages. */
   readonly isStarved: boolean;
+  /** The window that was full. Another replica may have enlarged it since. */
+  readonly observedWindow: number;
   /** Whether messages arrive quickly, and are handled without waiting. */
   readonly isFast: boolean;
   /** The average size of recent messages. */
@@ -35,9 +37,9 @@ export function isAutomatic(stored: number | undefined): boolean {
 
 /** Returns the window that serves `demand` within the bound on memory, or `current` if that is not smaller. */
 export function enlarge(current: number, demand: Demand): number {
-  const { slots, partitions, isStarved, isFast } = demand;
+  const { slots, partitions, isStarved, observedWindow, isFast } = demand;
   // Messages beyond the slots would wait at this replica, even if another one becomes free.
-  const forSlots = Math.max(Math.ceil(slots / partitions), isStarved ? Math.min(slots, current + 1) : 0);
+  const forSlots = Math.max(Math.ceil(slots / partitions), isStarved ? Math.min(slots, observedWindow + 1) : 0);
   const needed = Math.max(forSlots, isFast ? fastStreamWindow : 0);
   const size = Math.min(Math.max(minAutomatic, 2 ** Math.ceil(Math.log2(needed + 1)) - 1), largestFitting(demand));
   return needed > current && size >= minAutomatic ? Math.max(current, size) : current;

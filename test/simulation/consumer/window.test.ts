@@ -122,6 +122,21 @@ scenario("partitions share the slots, and one that has all the messages gets the
   expect([fleet.peak, await windows()]).toEqual([100, [31, 31, 127, 31]]);
 });
 
+scenario("a replica does not double a window that another one has just enlarged", async (sim) => {
+  const { cluster, window } = await setUpTopic(sim, 3);
+  const fleet = await new Fleet(sim, 5_000).add(3, { concurrency: 20 });
+  cluster.fault({ rpc: "GetSubscriptionDispatchConfig", delayMs: 300, times: 1 });
+  await publish(cluster, 20, "job", `${topic}-part-0`);
+  await sim.sleep(4_000);
+  expect([fleet.peak, await window()]).toEqual([20, 31]);
+});
+
+scenario("the option window: 10 is stored, so that replicas without it keep it", async (sim) => {
+  const { danube, window } = await setUpTopic(sim);
+  await danube.subscribe({ ...workers, window: 10 });
+  expect(await window()).toBe(10);
+});
+
 scenario.each([
   [50, 50, 63],
   [undefined, 10, undefined],
