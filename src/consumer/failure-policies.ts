@@ -1,12 +1,12 @@
 import { getSubscriptionFailurePolicy } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Admin, FailurePolicy } from "../admin/admin.ts";
+import { toFailurePolicy } from "../admin/failure-policy.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { callOptionalAdmin, isAdminCallRefused } from "../cluster/operations/optional-admin.ts";
 import { awaitAdmin } from "../cluster/operations/optional-query.ts";
 import { isDanubeError } from "../errors.ts";
 import { now } from "../lib/time.ts";
 import { errorText } from "../lib/user-callbacks.ts";
-import { toFailurePolicy } from "../wire/failure-policy.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
 
 type PolicyOptions = Pick<ResolvedSubscribeOptions, "admin" | "subscription" | "createTimeoutMs">;

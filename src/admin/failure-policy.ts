@@ -3,7 +3,7 @@ import {
   SubscriptionPoisonPolicy as Poison,
   type SubscriptionFailurePolicy,
 } from "../../gen/danube_admin/danube_admin_wire.ts";
-import type { FailurePolicy } from "../admin/admin.ts";
+import type { FailurePolicy } from "./admin.ts";
 
 /** The policy as either of the generated codecs decodes it. */
 type WirePolicy = Omit<SubscriptionFailurePolicy, "backoffStrategy" | "poisonPolicy"> &
