@@ -60,6 +60,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     waitForNewOwner: async () => undefined,
     failovers: new Map(),
     currentRegistries: new Set(),
+    refusedAdminCalls: new Map(),
     outages: { trackOperation: () => () => {}, probe() {}, close() {} },
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
