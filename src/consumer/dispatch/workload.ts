@@ -43,6 +43,17 @@ export class Workload {
     return this.#source.isStopped() || this.#source.reader()?.reason !== undefined;
   }
 
+  /** The number of messages that the reader works on at a time. */
+  capacity(): number {
+    return this.#source.reader()?.info.capacity ?? 1;
+  }
+
+  /** Whether a message with a new key could start, although messages without a key have to wait. */
+  hasSlotForKey(): boolean {
+    const info = this.#source.reader()?.info;
+    return info?.order === "key" && info.hasIdleSlot?.() === true;
+  }
+
   isIdle(): boolean {
     return (this.#source.reader()?.info.slots?.().occupied ?? this.#running().length) === 0;
   }

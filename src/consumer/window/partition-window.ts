@@ -7,7 +7,7 @@ import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { ReaderInfo } from "../dispatch/reader.ts";
 import type { FailurePolicies } from "../failure-policies.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
-import { allowsHandBack } from "../partition/hand-back/policy.ts";
+import { allowsSecondHandBack } from "../partition/hand-back/policy.ts";
 import { Arrivals } from "./arrivals.ts";
 import { type Observation, observe } from "./observation.ts";
 import { enlarge, isAutomatic, shrink } from "./size.ts";
@@ -177,7 +177,7 @@ export class PartitionWindow {
     const [consumers, isFast] = await Promise.all([
       this.#calls.countConsumers(signal),
       // The window outlasts a fast phase. If jobs become slow, one replica would keep a backlog that it cannot return.
-      observation.isFast && (type !== "shared" || this.#canHandBack()),
+      observation.isFast && type === "shared" && this.#canHandBack(),
     ]);
     // The gaps between a key-shared consumer's offsets depend on the keys.
     const estimate = type === "shared" ? slots : capacity;
@@ -193,7 +193,7 @@ export class PartitionWindow {
     if (policies.isRefused(this.#topicName)) {
       return false;
     }
-    return policy && allowsHandBack(policy);
+    return policy && allowsSecondHandBack(policy);
   }
 
   async #read(signal: AbortSignal): Promise<boolean> {

@@ -225,6 +225,59 @@ scenario.each([
   expectNoRepeats();
 });
 
+/** A worker holds 120 jobs of 3 s in an enlarged window. */
+async function hoardJobs(sim: Simulation, options?: QueueOptions) {
+  const queue = await startQueue(sim, options);
+  const first = await queue.startWorker();
+  await queue.admin.subscriptions.setWindow(topic, subscription, 127);
+  await queue.send(...numbered(120).map((job) => `${job} 3`));
+  return { ...queue, first };
+}
+
+scenario("replicas that join one after another share an enlarged window", async (sim) => {
+  const { startWorker, finish, expectNoRepeats } = await hoardJobs(sim);
+  for (let i = 0; i < 3; i++) {
+    await sim.sleep(5_000);
+    await startWorker();
+  }
+  await finish(120, 115_000);
+  expectNoRepeats();
+});
+
+scenario.each([
+  [3, 125_000],
+  [2, 360_000],
+])("with %d redeliveries, the successors of a replica finish its window within %d ms", async (sim, count, ms) => {
+  const policy = { maxRedeliveryCount: count, poisonPolicy: "drop" } as const;
+  const { cluster, first, startWorker, finish, expectNoRepeats } = await hoardJobs(sim, { policy });
+  await first.jobs.close();
+  for (let i = 0; i < 4; i++) {
+    await startWorker();
+    await sim.sleep(200);
+  }
+  await finish(120, ms);
+  expectNoRepeats();
+  // The first Nack is only a probe.
+  expect(cluster.calls("Nack") > 10).toBe(count === 3);
+});
+
+scenario("a replica that has paused for a keyless job serves keys once it is alone", async (sim) => {
+  const { producer, occupy, send, finish, expectNoRepeats } = await startQueue(sim);
+  const { busy, free } = await occupy({ concurrency: 8 });
+  await send(...numbered(4));
+  await finish(4);
+  await sim.sleep(10_000);
+  await send(...numbered(4, 4));
+  await finish(8, 100);
+  await free.jobs.close();
+  for (const job of numbered(20, 8)) {
+    await producer.send(job, { key: job });
+  }
+  await finish(28, 3_000);
+  expect(busy.own).toHaveLength(21);
+  expectNoRepeats();
+});
+
 scenario("a replica with free slots keeps the messages that wait for their key", async (sim) => {
   const { cluster, producer, startWorker, finish } = await startQueue(sim);
   await startWorker({ concurrency: 4 });

@@ -154,9 +154,10 @@ scenario.each([
 
 scenario.each<[string, SubscribeOptions["type"], number, number, number | undefined]>([
   ["a fast exclusive consumer", "exclusive", 0, 0, 127],
-  ["a fast key-shared consumer", "key-shared", 0, 0, 127],
+  ["a fast key-shared consumer, which never hands back", "key-shared", 0, 5, undefined],
   ["a fast shared consumer", "shared", 0, 5, 127],
   ["a shared consumer that could not hand messages back", "shared", 0, 0, undefined],
+  ["a shared consumer whose successor could not", "shared", 0, 2, undefined],
   ["a consumer whose handler limits the rate", "shared", 15, 5, undefined],
 ])("the window of %s at a distance", async (sim, _, type, handlerMs, maxRedeliveryCount, size) => {
   const { cluster, admin, window } = await setUpTopic(sim);
@@ -281,6 +282,19 @@ scenario.each<[string, number | undefined, number, number, number, number]>([
   }
   await sim.sleep(40_000);
   expect(fleet.warnings()).toEqual([]);
+});
+
+scenario.each([
+  [127, 5],
+  [40, 20],
+])("with a window of %d, run() ends after %d parked messages", async (sim, size, parked) => {
+  const { cluster, setWindow } = await setUpTopic(sim);
+  const jobs = await sim.spawn().connect().subscribe(workers);
+  await setWindow(size);
+  await publish(cluster, size);
+  await sim.sleep(2_000);
+  const failing = jobs.run(() => Promise.reject(new Error("no database")), { retries: 0 });
+  await expect(failing).rejects.toThrow(`${parked} messages from ${topic} failed and are parked`);
 });
 
 scenario("the admin option makes the calls", async (sim) => {

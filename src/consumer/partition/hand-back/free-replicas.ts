@@ -12,6 +12,8 @@ const maxProbes = 8;
  * the latest one that this consumer knows it to have received.
  */
 export class FreeReplicas {
+  /** The number of other replicas that were connected at the latest check. */
+  connected = 0;
   readonly #session: Pick<SessionView, "options" | "driver" | "messages">;
   #lastOffset = Number.POSITIVE_INFINITY;
   /** The latest offsets that went to other replicas. The end is exclusive. */
@@ -43,15 +45,21 @@ export class FreeReplicas {
 
   /** `sample` is any message of the partition. Never rejects. */
   async exist(stream: ConsumerStream, sample: DeliveredMessage, signal: AbortSignal): Promise<boolean> {
+    const isAnyIdle = await this.isAnyIdle(stream, signal);
+    // The broker also skips expired and canceled messages, so a gap counts only for the replicas that are connected.
+    return isAnyIdle !== undefined && (isAnyIdle || this.#isAnyFinished(stream, sample, signal));
+  }
+
+  /** Whether another replica holds no message. Resolves with `undefined` if the broker does not tell. */
+  async isAnyIdle(stream: ConsumerStream, signal: AbortSignal): Promise<boolean | undefined> {
     const { options, messages } = this.#session;
     const diagnosis = await options.diagnose?.(signal);
-    const others = (diagnosis?.consumers ?? 0) - (stream.pause === "paused" ? 0 : 1);
-    // The broker also skips expired and canceled messages, so a gap alone does not show that there are replicas.
-    if (!diagnosis || others < 1) {
-      return false;
+    if (!diagnosis) {
+      return undefined;
     }
+    this.connected = Math.max(0, diagnosis.consumers - (stream.pause === "paused" ? 0 : 1));
     const held = messages?.ledger.currentDeliveries().filter(({ isLost }) => !isLost).length ?? 0;
-    return diagnosis.open - held < others || this.#isAnyFinished(stream, sample, others, signal);
+    return Math.max(0, diagnosis.open - held) < this.connected;
   }
 
   /** An extension by 0 ms changes nothing, and fails for a message that has been acknowledged. Never rejects. */
@@ -59,13 +67,8 @@ export class FreeReplicas {
     return (await this.#session.driver.extend(owner, { msgId }, 0, { signal }).catch(() => undefined)) === "gone";
   }
 
-  async #isAnyFinished(
-    stream: ConsumerStream,
-    { msgId }: DeliveredMessage,
-    others: number,
-    signal: AbortSignal,
-  ): Promise<boolean> {
-    const length = Math.min(others, maxProbes, Math.max(0, this.#othersTo - this.#othersFrom));
+  async #isAnyFinished(stream: ConsumerStream, { msgId }: DeliveredMessage, signal: AbortSignal): Promise<boolean> {
+    const length = Math.min(this.connected, maxProbes, Math.max(0, this.#othersTo - this.#othersFrom));
     const ids = Array.from({ length }, (_, i) => msgId && { ...msgId, topicOffset: BigInt(this.#othersTo - 1 - i) });
     return (await Promise.all(ids.map((id) => this.isFinished(stream, id, signal)))).includes(true);
   }

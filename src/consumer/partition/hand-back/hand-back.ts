@@ -2,6 +2,7 @@ import type { FailurePolicy } from "../../../admin/admin.ts";
 import { now } from "../../../lib/time.ts";
 import { noOffset } from "../../../provisioning/loaded-subscription.ts";
 import type { DeliveredMessage } from "../../../wire/delivered-message.ts";
+import { defaultWindow } from "../../../wire/window.ts";
 import { type Delivery, offsetOf } from "../../delivery.ts";
 import type { Workload } from "../../dispatch/workload.ts";
 import type { ConsumerStream } from "../consumer-stream.ts";
@@ -10,7 +11,7 @@ import type { Ledger } from "../ledger.ts";
 import type { Membership } from "../membership.ts";
 import { FreeReplicas } from "./free-replicas.ts";
 import { PausedConsumers, type PausingSession } from "./paused-consumers.ts";
-import { allowsHandBack, nackDelayMs } from "./policy.ts";
+import { allowsHandBack, allowsSecondHandBack, nackDelayMs } from "./policy.ts";
 import type { HandBackQuota } from "./quota.ts";
 
 /** How long a message waits for a handler before another replica should get it. */
@@ -35,8 +36,8 @@ type HandBackSession = PausingSession & Pick<SessionView, "dispatch" | "resolveD
  * messages in turn, within one window for all replicas, so a replica with a long job would end up holding all of it.
  *
  * The replica pauses its consumer, and nacks the newer half of what waits. It repeats that whenever another replica is
- * free, and resumes once nothing waits and a handler has finished. A Nack applies the failure policy, so only first
- * deliveries are handed back, and only under a policy that is known to redeliver them promptly.
+ * free, and resumes once nothing waits and a handler has finished. A Nack applies the failure policy, so a message
+ * is handed back only under a policy that is known to redeliver it promptly.
  */
 export class HandBack {
   readonly #session: HandBackSession;
@@ -128,11 +129,13 @@ export class HandBack {
       return this.#resumeIfFree(stream, signal);
     }
     const [oldest] = waiting;
-    const hasPurpose = !isPaused || waiting.some(mayMove);
+    const { policies, topicName } = this.#session.options;
+    const policy = policies?.latest(topicName);
+    const hasPurpose = !isPaused || movable(waiting, policy).length > 0;
     if (!oldest || !waiting.some(isOverdue) || !hasPurpose || !this.#isSearchDue(ledger)) {
       return;
     }
-    const share = () => this.#shareOf(this.#workload.waiting().filter(mayMove).length);
+    const share = () => this.#shareOf(movable(this.#workload.waiting(), policy).length);
     if (this.#quota && !(await this.#quota.isAvailable(share, signal))) {
       return;
     }
@@ -190,7 +193,7 @@ export class HandBack {
   async #handBack(stream: ConsumerStream, ledger: Ledger, signal: AbortSignal): Promise<boolean> {
     // After a restart or a seek, the offsets may be those of messages that other replicas are handling.
     const [policy, isOwner] = await Promise.all([this.#readPolicy(0), this.#consumers.verify(stream, signal)]);
-    const candidates = policy && isOwner ? this.#waiting(ledger).filter(mayMove) : [];
+    const candidates = policy && isOwner ? movable(this.#waiting(ledger), policy) : [];
     const newest = candidates.at(-1);
     if (!policy || !newest) {
       return false;
@@ -211,13 +214,15 @@ export class HandBack {
       // For the same reason, a failed Nack is not repeated. The message returns when the consumer resumes or is removed.
       callInGroups(surplus, stream, signal, ({ message }) => this.#session.driver.nack(stream.owner, message)),
     );
-    this.#redeliveredAt = now() + nackDelayMs(policy) + brokerPollMs;
+    const deliveryCount = Math.max(...surplus.map(({ latestDeliveryCount }) => latestDeliveryCount));
+    this.#redeliveredAt = now() + nackDelayMs(policy, deliveryCount) + brokerPollMs;
     return true;
   }
 
-  /** If all messages went at once, the first free replica would get them, and they cannot move a second time. */
+  /** If too many messages went at once, the first free replica would keep them from those that become free later. */
   #shareOf(waitingCount: number): number {
-    return this.#workload.isEnding() ? waitingCount : Math.ceil(waitingCount / 2);
+    const limit = Math.max(1, this.#freeReplicas.connected) * Math.max(defaultWindow, this.#workload.capacity());
+    return this.#workload.isEnding() ? waitingCount : Math.min(Math.ceil(waitingCount / 2), limit);
   }
 
   /**
@@ -240,9 +245,21 @@ export class HandBack {
     const isDue = now() >= this.#redeliveredAt || this.#workload.isIdle();
     const maySucceed = now() >= this.#successorAt && this.#workload.hasReader();
     const isPossible = maySucceed || !this.#consumers.holdsMessages(stream);
-    if (isDue && isPossible && !this.#workload.isEnding() && this.#hasProgressed()) {
+    if (!isDue || !isPossible || this.#workload.isEnding()) {
+      return;
+    }
+    if (this.#hasProgressed() || (await this.#isNeededForKeys(stream, signal))) {
       this.#successorAt = (await this.#consumers.resume(stream, signal)) ? 0 : now() + successorRetryMs;
     }
+  }
+
+  /** A replica that is busy with a keyless message leaves its other slots unused only while another one is idle. */
+  async #isNeededForKeys(stream: ConsumerStream, signal: AbortSignal): Promise<boolean> {
+    if (!this.#workload.hasSlotForKey() || now() < this.#searchAt) {
+      return false;
+    }
+    this.#searchAt = now() + maxSearchIntervalMs;
+    return (await this.#freeReplicas.isAnyIdle(stream, signal)) === false;
   }
 }
 
@@ -250,9 +267,14 @@ function isOverdue({ attempts, deliveredAt }: Delivery): boolean {
   return attempts === 0 && now() - deliveredAt >= maxWaitMs;
 }
 
-/** After a topic move, even a message that has been counted in a crash arrives as a first delivery. */
-function mayMove({ latestDeliveryCount, crashRecord }: Delivery): boolean {
-  return latestDeliveryCount === 1 && crashRecord === undefined;
+/**
+ * Returns the messages that may be handed back. Second deliveries stay, unless there are more than the default window
+ * holds, as when the first replica after a restart has received a whole enlarged window.
+ */
+function movable(waiting: readonly Delivery[], policy: FailurePolicy | undefined): Delivery[] {
+  const maxCount = waiting.length > defaultWindow && policy && allowsSecondHandBack(policy) ? 2 : 1;
+  // After a topic move, even a message that has been counted in a crash arrives as a first delivery.
+  return waiting.filter(({ latestDeliveryCount, crashRecord }) => latestDeliveryCount <= maxCount && !crashRecord);
 }
 
 /** Makes one call for each message, for as long as the consumer lasts. Ignores failures. */
