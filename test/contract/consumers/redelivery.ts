@@ -1,4 +1,6 @@
+import { ConsumerRequest_SubscriptionType as Type } from "../../../gen/danube/danube_api_pb.ts";
 import { collect, numberedTexts, take, textsOf } from "../../support/collect.ts";
+import { subscriber } from "../../support/grpc-consumers.ts";
 import { sleep } from "../../support/sleep.ts";
 import { equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
@@ -11,6 +13,16 @@ async function shortTimeoutTopic(context: CaseContext, label: string) {
   const { subscriptions } = context.admin();
   await subscriptions.setFailurePolicy(context.topic(label), context.subscription(label), policy);
   return reliable;
+}
+
+/** Opens a consumer that neither acknowledges nor extends its leases, like a frozen process. */
+async function openFrozenConsumer(context: CaseContext, label: string, type: Type) {
+  const topic = context.topic(label);
+  const over = await context.connectToOwner(topic);
+  const consumer = await subscriber({ topic, over, subscription: context.subscription(label), type });
+  const stream = consumer.receive();
+  await stream.accepted;
+  return { consumer, stream };
 }
 
 /** Delivery on reliable topics: bursts, deadlines, ack timeouts and failure policies. */
@@ -90,7 +102,6 @@ export const redeliveryCases: Case[] = [
   {
     name: "handles a message once even if the handler exceeds the ack timeout",
     needsAdmin: true,
-    // Failure policies were added in the same release as nack.
     async run(context) {
       const { subscribe, sendAll } = await shortTimeoutTopic(context, "slow");
       const consumer = await subscribe("exclusive");
@@ -111,15 +122,12 @@ export const redeliveryCases: Case[] = [
     needsAdmin: true,
     async run(context) {
       const { subscribe, sendAll } = await shortTimeoutTopic(context, "stuck");
-      const stuck = await subscribe("shared");
+      const { stream } = await openFrozenConsumer(context, "stuck", Type.Shared);
       await sendAll(["message"]);
-      let finish = () => {};
-      const running = stuck.run(() => new Promise<void>((resolve) => (finish = resolve)), { limit: 1 });
+      await stream.count(1);
       const collector = collect([await subscribe("shared")]);
       await collector.until(1);
       equal(collector.texts(), [["message"]]);
-      finish();
-      await running;
     },
   },
   {
@@ -135,10 +143,8 @@ export const redeliveryCases: Case[] = [
           ...{ ackTimeoutMs: 500, baseRedeliveryDelayMs: 50, backoffStrategy: "fixed", maxRedeliveryCount: 1 },
           ...{ poisonPolicy, deadLetterTopic: poisonPolicy === "drop" ? undefined : dead },
         });
-        const consumer = await subscribe("exclusive");
+        const { consumer } = await openFrozenConsumer(context, poisonPolicy, Type.Exclusive);
         await sendAll(["poison"]);
-        let finish = () => {};
-        const running = consumer.run(() => new Promise<void>((resolve) => (finish = resolve)), { limit: 1 });
         if (poisonPolicy === "drop") {
           await sleep(3_000);
         } else {
@@ -147,13 +153,10 @@ export const redeliveryCases: Case[] = [
           equal([letter?.deadLetter?.topic, letter?.deadLetter?.offset], [context.topic(poisonPolicy), 0]);
           equal(letter?.deadLetter?.subscription, context.subscription(poisonPolicy));
         }
-        // Simulates a crash: the message is not acknowledged.
-        await consumer.close({ timeoutMs: 0 });
+        await consumer.close();
         const next = await subscribe("exclusive");
         await sendAll(["next"]);
         equal(textsOf(await take(next, 1)), ["next"]);
-        finish();
-        await running;
       }
     },
   },
