@@ -86,7 +86,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   "leases-are-never-extended": {
     file: "consumer/partition/leases.ts",
-    original: "stream.due = unacked.filter((delivery) => currentTime >= leaseOf(delivery).extendAt).values();",
+    original: "stream.due = (stream.unacked ?? []).filter(isDue).values();",
     replacement: "",
     needs: ({ topic, services }) =>
       topic.dispatch === "reliable" && services.some(({ slowJobs, slowJobMs }) => slowJobs > 0 && slowJobMs > 30_000),
