@@ -128,7 +128,7 @@ describe("when a handler fails", () => {
     expect(partition.handled).toEqual([1, 0]);
   });
 
-  test("run() rejects when parked messages fill half of the delivery window", async () => {
+  test("run() rejects when five messages are parked", async () => {
     const { run, comeWith, partition, dispatcher } = setUp();
     comeWith(...Array(8).fill(undefined));
     const cause = new Error("database away");
