@@ -162,7 +162,9 @@ export class BackupConsumer {
       if (waiter.woken.aborted || signal.aborted) {
         return waiter.promotion;
       }
-      if ((await this.#session.driver.isAlive(waiter.stream, signal).catch(() => undefined)) === false) {
+      const isAlive = await this.#session.driver.isAlive(waiter.stream, signal).catch(() => undefined);
+      // The broker may take a stream on a dropped connection for open, and would promote it for good.
+      if (isAlive === false || (isAlive && waiter.stream.call?.isConnectionReplaced())) {
         return undefined;
       }
     }
