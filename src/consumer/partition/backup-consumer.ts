@@ -57,6 +57,8 @@ export class BackupConsumer {
   #run: { controller: AbortController; done: Promise<unknown> } | undefined;
   #promoted = new AbortController();
   #series = { consumerId: 0n, count: 0, lastAt: 0 };
+  /** Consumers whose connection has failed. The broker may take their streams for open, and promote one for good. */
+  readonly #disconnected: ConsumerRef[] = [];
 
   constructor(session: SessionView & Required<ConsumerStreamListener>) {
     this.#session = session;
@@ -101,6 +103,7 @@ export class BackupConsumer {
         break;
       }
       this.isWaiting = waiter !== undefined;
+      await (waiter && this.#removeDisconnected());
       const promotion = waiter && (await this.#waitForPromotion(waiter, signal));
       if (!promotion) {
         this.isWaiting = false;
@@ -126,6 +129,7 @@ export class BackupConsumer {
     }
     this.isWaiting = false;
     await this.#remove(waiter);
+    await this.#removeDisconnected();
   }
 
   async #open(owner: Owner, signal: AbortSignal): Promise<Waiter | "failed" | "rejected"> {
@@ -150,7 +154,9 @@ export class BackupConsumer {
       await driver.receive(consumer, listener, signal);
       return waiter as Waiter;
     } catch (reason) {
-      await (consumer && this.#close(consumer));
+      if (consumer && !(await this.#close(consumer))) {
+        this.#disconnected.push(consumer);
+      }
       return classifyConsumerError("Subscribe", reason, options.topicName).action === "fail" ? "rejected" : "failed";
     }
   }
@@ -163,7 +169,6 @@ export class BackupConsumer {
         return waiter.promotion;
       }
       const isAlive = await this.#session.driver.isAlive(waiter.stream, signal).catch(() => undefined);
-      // The broker may take a stream on a dropped connection for open, and would promote it for good.
       if (isAlive === false || (isAlive && waiter.stream.call?.isConnectionReplaced())) {
         return undefined;
       }
@@ -178,6 +183,9 @@ export class BackupConsumer {
   }
 
   async #remove(waiter: Waiter | undefined): Promise<void> {
+    if (waiter?.stream.result?.kind === "failed") {
+      this.#disconnected.push(waiter.stream);
+    }
     if (!waiter || waiter.stream.result) {
       return;
     }
@@ -188,6 +196,10 @@ export class BackupConsumer {
     }
     waiter.stream.end({ kind: "ended" });
     await closed;
+  }
+
+  async #removeDisconnected(): Promise<void> {
+    await Promise.all(this.#disconnected.splice(0).map((consumer) => this.#close(consumer)));
   }
 
   /** Resolves with `false` if the call fails, or a proxy refuses it. The consumer then expires. */
