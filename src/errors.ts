@@ -81,7 +81,7 @@ export type DanubeErrorCode =
 /**
  * Delivery state of a message after a failed `send`:
  *
- * - `"not-sent"`: no broker received the message.
+ * - `"not-sent"`: the message did not reach a broker that serves its topic.
  * - `"unknown"`: the message was in flight, and the broker may have accepted it.
  * - `"rejected"`: the broker responded and rejected the message.
  */

@@ -70,15 +70,14 @@ export function ensureSubscription(
 
   /** Resolves with `undefined` if the subscription exists, and only one of its consumers can load it correctly. */
   async function chooseType(owner: Owner): Promise<WireType | undefined> {
-    if (type === undefined) {
-      // After a restart or a move, the first consumer sets the type again.
-      const stored = await findStoredType(cluster, owner, subscription, queryTimeoutMs, signal);
-      return stored === "unknown" ? undefined : (stored ?? WireType.Shared);
+    // After a restart or a move, the first consumer sets the type again.
+    const chosen = type ?? (await findStoredType(cluster, owner, subscription, queryTimeoutMs, signal)) ?? "shared";
+    if (chosen === "untyped" || chosen === "missing" || chosen === "unread") {
+      return chosen === "untyped" ? undefined : WireType.Shared;
     }
     // A consumer that cannot be closed stays for 30 s, and an exclusive subscription would reject every other one. A
     // failover subscription delivers in the same way, and ignores a consumer without a stream.
-    const isExclusive = wireTypes[type] === WireType.Exclusive;
-    return isExclusive && !(await close(owner, 0n)) ? WireType.Failover : wireTypes[type];
+    return chosen === "exclusive" && !(await close(owner, 0n)) ? WireType.Failover : wireTypes[chosen];
   }
 
   /** Ignores `signal`, so that an abort cannot leave the consumer behind. */

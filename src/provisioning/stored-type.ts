@@ -1,23 +1,36 @@
-import { ConsumerRequest_SubscriptionType as WireType } from "../../gen/danube/danube_api_wire.ts";
-import { getSubscriptionFailurePolicy } from "../../gen/danube_admin/danube_admin_wire.ts";
+import {
+  SubscriptionBackoffStrategy as Backoff,
+  getSubscriptionFailurePolicy,
+  SubscriptionPoisonPolicy as Poison,
+  type SubscriptionFailurePolicy,
+} from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { partitionIndexOf, partitionName, withoutPartition } from "../cluster/names/topic-name.ts";
 import { checkLoaded, opensLog } from "../cluster/operations/log-queries.ts";
 import { hasListedCursor } from "../cluster/operations/topic-admin.ts";
 import type { Owner } from "../cluster/routing/ownership.ts";
+import { redeliveriesOfIntents } from "../cluster/topics/dispatch.ts";
 import type { RpcInvoker } from "../wire/rpc.ts";
+import { type SubscriptionType, subscriptionTypes, wireTypes } from "../wire/subscription-type.ts";
 
 /**
- * Returns the type that a subscription had before its owner unloaded it. `"unknown"` stands for an existing one that is
- * exclusive or has no type yet, which brokers report alike. Resolves with `undefined` if nothing proves that it exists,
- * or if the admin API is unavailable.
+ * What brokers have stored about a subscription. They report the type exclusive like no type at all, so that one is
+ * inferred from the failure policy and the cursor, which every Subscribe stores. A cursor at offset 0 reads like none.
+ *
+ * - `"unread"`: it has the policy that a Subscribe stores, so it is exclusive, and has acknowledged nothing.
+ * - `"untyped"`: it has only a cursor, which a seek has created.
+ * - `"missing"`: nothing shows that it exists. An administrator may have set its policy in advance.
  */
+export type StoredType = SubscriptionType | "unread" | "untyped" | "missing";
+
+/** Returns the type that a subscription had before its owner unloaded it, or `undefined` without the admin API. */
 export async function findStoredType(
   { brokers, attemptTimeoutMs }: Cluster,
   { target, topic }: Owner,
   subscription: string,
   timeoutMs: number,
   signal: AbortSignal,
-): Promise<WireType | "unknown" | undefined> {
+): Promise<StoredType | undefined> {
   const limits = { timeoutMs: Math.min(attemptTimeoutMs, timeoutMs), signal, isOptional: true };
   const query: RpcInvoker = async (rpc, request) => {
     if (opensLog(rpc)) {
@@ -25,13 +38,41 @@ export async function findStoredType(
     }
     return brokers.unary(target, rpc, request, limits);
   };
+
+  async function fetchRecord(topic: string) {
+    const { subscriptionType, failurePolicy } = await query(getSubscriptionFailurePolicy, { topic, subscription });
+    return { type: subscriptionTypes.find((type) => wireTypes[type] === subscriptionType), failurePolicy };
+  }
+
   try {
-    const { subscriptionType } = await query(getSubscriptionFailurePolicy, { topic, subscription });
-    if (subscriptionType !== WireType.Exclusive) {
-      return subscriptionType as WireType;
+    const { type, failurePolicy } = await fetchRecord(topic);
+    if (type !== "exclusive") {
+      return type;
     }
-    return (await hasListedCursor(query, topic, subscription)) ? "unknown" : undefined;
+    const hasCursor = await hasListedCursor(query, topic, subscription);
+    if (!failurePolicy || !(hasCursor || isDefaultPolicy(failurePolicy, topic))) {
+      return hasCursor ? "untyped" : "missing";
+    }
+    // An added partition gets a cursor and a policy, but no type; see copy-subscriptions.ts.
+    const first = partitionIndexOf(topic) ? (await fetchRecord(partitionName(withoutPartition(topic), 0))).type : type;
+    return first === "exclusive" && !hasCursor ? "unread" : first;
   } catch {
     return undefined;
   }
+}
+
+/** Whether a broker gives this policy to a new subscription, with or without an intent. */
+function isDefaultPolicy(policy: SubscriptionFailurePolicy, topic: string): boolean {
+  const { ackTimeoutMs, maxRedeliveryDelayMs, backoffStrategy, poisonPolicy, deadLetterTopic } = policy;
+  return (
+    ackTimeoutMs === 30_000n &&
+    maxRedeliveryDelayMs === 60_000n &&
+    backoffStrategy === Backoff.Exponential &&
+    (poisonPolicy === Poison.Block || deadLetterTopic === `${topic}-dlq`) &&
+    Object.values(redeliveriesOfIntents).some(
+      ({ maxRedeliveryCount, baseRedeliveryDelayMs }) =>
+        maxRedeliveryCount === policy.maxRedeliveryCount &&
+        baseRedeliveryDelayMs === Number(policy.baseRedeliveryDelayMs),
+    )
+  );
 }

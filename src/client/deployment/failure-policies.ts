@@ -1,21 +1,11 @@
 import type { Admin, FailurePolicy } from "../../admin/admin.ts";
 import { resolvePolicy } from "../../admin/subscriptions.ts";
-import type { Intent } from "../../cluster/topics/dispatch.ts";
+import { type Intent, redeliveriesOfIntents } from "../../cluster/topics/dispatch.ts";
 import { deadLetterTopicOfIntent } from "../../consumer/dead-letters/letter-topic.ts";
 import type { DesiredTopic } from "./inspect-topic.ts";
 
 /** With the brokers' own policy, a subscription stalls when a message is delivered six times. */
 const defaultPolicy: Partial<FailurePolicy> = { ackTimeoutMs: 600_000, maxRedeliveryCount: 1_000_000 };
-
-/**
- * The redeliveries that brokers derive from an intent. They are written rather than left to the first Subscribe, because
- * the owner of a new topic may not know its intent yet.
- */
-const redeliveriesOfIntents: Partial<Record<Intent, Partial<FailurePolicy>>> = {
-  event_stream: { maxRedeliveryCount: 3, baseRedeliveryDelayMs: 500 },
-  task_queue: { maxRedeliveryCount: 5, baseRedeliveryDelayMs: 1_000 },
-  audit_log: { maxRedeliveryCount: 10, baseRedeliveryDelayMs: 500 },
-};
 
 /** Gives each subscription a policy in every partition that lacks one. Added partitions get that of the first. */
 export async function setMissingPolicies(admin: Admin, { topic, intent, subscriptions }: DesiredTopic): Promise<void> {
@@ -43,6 +33,7 @@ function initialPolicy(intent: Intent | undefined, name: string): Partial<Failur
   if (intent === undefined) {
     return defaultPolicy;
   }
+  // Written rather than left to the first Subscribe, because the owner of a new topic may not know its intent yet.
   const deadLetterTopic = deadLetterTopicOfIntent(intent, name);
   return { ...redeliveriesOfIntents[intent], poisonPolicy: deadLetterTopic ? "dead-letter" : "block", deadLetterTopic };
 }

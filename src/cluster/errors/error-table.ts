@@ -149,8 +149,8 @@ const brokerRules: readonly ErrorRule[] = [
   { calls: sendCalls, status: InvalidArgument, text: /schema validation failed: schema_id \S+ version \S+ is not registered/i, code: "SCHEMA_REJECTED", action: "retry-limited" },
   { calls: sendCalls, status: InvalidArgument, text: /schema validation failed/i, code: "SCHEMA_REJECTED" },
   // The topic has moved or was deleted, or the broker has restarted. The broker checks this before it stores anything.
-  { calls: sendCalls, status: Unavailable, text: /is not served by this broker/i, code: "UNAVAILABLE", action: "locate" },
-  { calls: sendCalls, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate" },
+  { calls: sendCalls, status: Unavailable, text: /is not served by this broker/i, code: "UNAVAILABLE", action: "locate", outcome: "not-sent" },
+  { calls: sendCalls, status: NotFound, text: /producer with id/i, code: "UNAVAILABLE", action: "locate", outcome: "not-sent" },
   { calls: sendCalls, status: PermissionDenied, text: /not authorized for topic/i, code: "UNAVAILABLE", action: "locate" },
   // An oversized message is reported as INVALID_ARGUMENT, or as PERMISSION_DENIED by the broker's second check.
   { calls: sendCalls, text: /exceeds maximum allowed/i, code: "MESSAGE_TOO_LARGE" },

@@ -2,6 +2,7 @@ import type { DanubeError } from "../../errors.ts";
 import { setBounded } from "../../lib/bounded-collections.ts";
 import { now } from "../../lib/time.ts";
 import { classifyDisruption, type Disruption } from "../errors/disruption.ts";
+import type { Owner } from "./ownership.ts";
 
 /** An outage after which the broker no longer knew a producer, and therefore none of the topic's consumers either. */
 export interface Failover {
@@ -12,15 +13,32 @@ export interface Failover {
   readonly roundTripMs: number;
 }
 
+/** A broker has returned a producer ID that the client did not know, so it may have just loaded the topic. */
+export interface Arrival extends Failover {
+  readonly owner: Owner;
+  /**
+   * - `"move"`: the topic has another owner, after a planned move or a failover. A producer that has had to wait for its
+   *   first owner counts too.
+   * - `"restart"`: the owner is the same. The topic may have been elsewhere in between.
+   * - `"first"`: the client knows no earlier owner.
+   */
+  readonly kind: "move" | "restart" | "first";
+  /** Which of the topic's subscriptions are known to be loaded. Unset until a producer has tried to load them. */
+  loaded?: "all" | "some";
+}
+
 /**
  * The history of one broker-side producer. Brokers identify a producer by its topic and name, so short-lived producers
  * share the record. It holds only plain data, so that the requests of a Cloudflare Worker can share it too.
  */
 export interface FailoverRecord {
   producerId: bigint | undefined;
+  /** The broker that has returned `producerId`. */
+  brokerUrl?: string | undefined;
   /** The failures since the producer was last created. */
   failures: { readonly since: number; latestAt: number; isBrokerLost: boolean } | undefined;
   latest: Failover | undefined;
+  arrival?: Arrival | undefined;
   /** The producer whose sends have been ending without a response, and the end of the first such send. */
   timeoutStreak?: { readonly producerId: bigint; readonly since: number } | undefined;
   /** The producer that was last found lost. A cache may still list it. */
@@ -97,18 +115,31 @@ export function recordPostponement(record: FailoverRecord): void {
 }
 
 /** Records the result of CreateProducer. A broker returns the same ID for as long as it knows the producer. */
-export function recordCreation(record: FailoverRecord, producerId: bigint, roundTripMs: number): void {
+export function recordCreation(record: FailoverRecord, producerId: bigint, owner: Owner, roundTripMs: number): void {
   const failures = recentFailures(record);
+  const recovery = { recoveredAt: now(), outageMs: failures ? now() - failures.since : 0, roundTripMs };
   const hasNewId = record.producerId !== undefined && record.producerId !== producerId;
   if (hasNewId && failures && (failures.isBrokerLost || failures.latestAt - failures.since > maxMoveMs)) {
-    record.latest = { recoveredAt: now(), outageMs: now() - failures.since, roundTripMs };
+    record.latest = recovery;
+  }
+  if (record.producerId !== producerId) {
+    record.arrival = { ...recovery, owner, kind: classifyArrival(record, owner) };
   }
   record.producerId = producerId;
+  record.brokerUrl = owner.brokerUrl;
   record.failures = undefined;
   endTimeoutStreak(record, producerId);
   if (record.lostProducerId === producerId) {
     record.lostProducerId = undefined;
   }
+}
+
+function classifyArrival(record: FailoverRecord, { brokerUrl, target }: Owner): Arrival["kind"] {
+  if (record.brokerUrl === undefined) {
+    return recentFailures(record) ? "move" : "first";
+  }
+  // A seed that has created the topic is known by its URL, which may differ from the name that it advertises.
+  return [brokerUrl, target.url].includes(record.brokerUrl) ? "restart" : "move";
 }
 
 function recentFailures({ failures }: FailoverRecord): FailoverRecord["failures"] {

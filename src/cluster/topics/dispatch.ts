@@ -87,6 +87,18 @@ export type Intent = "realtime" | "event_stream" | "task_queue" | "audit_log";
 
 export const intents: readonly Intent[] = ["realtime", "event_stream", "task_queue", "audit_log"];
 
+interface Redeliveries {
+  readonly maxRedeliveryCount: number;
+  readonly baseRedeliveryDelayMs: number;
+}
+
+/** The parts of a failure policy that brokers derive from an intent. Without one, they are those of `task_queue`. */
+export const redeliveriesOfIntents: Partial<Record<Intent, Redeliveries>> = {
+  event_stream: { maxRedeliveryCount: 3, baseRedeliveryDelayMs: 500 },
+  task_queue: { maxRedeliveryCount: 5, baseRedeliveryDelayMs: 1_000 },
+  audit_log: { maxRedeliveryCount: 10, baseRedeliveryDelayMs: 500 },
+};
+
 /**
  * Returns the dispatch mode that an intent implies. Throws `TypeError` for an unknown intent or a conflicting dispatch
  * mode.

@@ -6,7 +6,6 @@ import type { QueueEntry } from "./queue-entry.ts";
 
 /** What a hold needs to know about the sender of its partition. */
 export interface HeldSender {
-  readonly failoverHoldMs: number;
   /** The number of messages that are certain to be sent concurrently. */
   readonly concurrency: number;
   /** The usual duration of a send, if known. */
@@ -16,8 +15,8 @@ export interface HeldSender {
 }
 
 /**
- * Delays the messages of a partition after a failover. Consumers are still in their backoff when the producer finds the
- * new owner, and brokers lose the messages that they accept before the consumers are back.
+ * Delays the messages of a partition after a change of owner. Consumers are still in their backoff when the producer
+ * finds the new owner, and brokers can lose the messages that they accept before the subscriptions are loaded.
  *
  * A message gives up at most half of the time that it can spare, so that it does not miss its deadline. If it is queued
  * behind other messages, it releases those too.
@@ -25,16 +24,34 @@ export interface HeldSender {
 export class FailoverHold {
   readonly #failover: Failover;
   readonly #sender: HeldSender;
-  readonly #endsAt: number;
+  #endsAt: number;
+  #allowance: number;
   /** The messages that are being held. Aborting a controller releases its message. */
   readonly #held = new Map<QueueEntry, AbortController>();
   /** The sequence number up to which messages have been released early. */
   #releasedUpTo = 0;
 
-  constructor(failover: Failover, sender: HeldSender) {
+  /** @param allowance The number of messages that may be sent before the hold takes effect. */
+  constructor(failover: Failover, sender: HeldSender, endsAt: number, allowance = 0) {
     this.#failover = failover;
     this.#sender = sender;
-    this.#endsAt = failover.recoveredAt + Math.min(failover.outageMs, sender.failoverHoldMs);
+    this.#endsAt = endsAt;
+    this.#allowance = allowance;
+  }
+
+  /** Whether a message may be sent without waiting. Counts it against the allowance. */
+  admit(): boolean {
+    return this.#allowance-- > 0;
+  }
+
+  /** Brings the end of the hold forward. */
+  endAt(time: number): void {
+    this.#endsAt = Math.min(this.#endsAt, time);
+    if (this.isExpired()) {
+      this.#release(Number.POSITIVE_INFINITY);
+    } else if (this.#held.size > 0) {
+      delay(() => this.endAt(now()), this.#endsAt - now());
+    }
   }
 
   isExpired(): boolean {
@@ -44,7 +61,7 @@ export class FailoverHold {
   /** Resolves when a message that is ready to be sent has been released, or has failed. */
   async wait(entry: QueueEntry): Promise<void> {
     const ms = this.#releaseAt(entry, 0) - now();
-    if (ms > 0 && entry.message.fields.sequence > this.#releasedUpTo) {
+    if (ms > 0 && entry.message.fields.sequence > this.#releasedUpTo && !this.admit()) {
       const controller = new AbortController();
       const stopListening = onAbort(entry.signal, () => controller.abort());
       this.#held.set(entry, controller);

@@ -18,12 +18,11 @@ function entryOf(sequence: number, limitMs: number): QueueEntry {
 test("a message stays released when an earlier one is released after it", async () => {
   const failover = { recoveredAt: performance.now(), outageMs: 30_000, roundTripMs: 0 };
   const sender = {
-    failoverHoldMs: 5_000,
     concurrency: 1,
     roundTripMs: () => 0,
     closeAt: () => Number.POSITIVE_INFINITY,
   };
-  const hold = new FailoverHold(failover as never, sender);
+  const hold = new FailoverHold(failover, sender, performance.now() + 5_000);
   const [first, second, urgent] = [entryOf(1, 400), entryOf(2, 60_000), entryOf(3, 200)];
   hold.scheduleReleases([first, second, urgent]);
   await vi.advanceTimersByTimeAsync(250);

@@ -1,0 +1,59 @@
+// Decides how long a partition's messages are held after a change of owner.
+
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Arrival, Failover } from "../../cluster/routing/failovers.ts";
+import { now } from "../../lib/time.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+import { prepareOwner } from "../setup/new-owner.ts";
+import { FailoverHold, type HeldSender } from "./failover-hold.ts";
+
+export type HoldOptions = Pick<ResolvedProducerOptions, "failoverHoldMs" | "subscriptions">;
+
+/** The least time that consumers get to follow a move. The producer may have seen only its end. */
+const minConsumerWaitMs = 750;
+/** Covers the election of a leader, during which a Subscribe cannot complete. */
+const maxLoadMs = 10_000;
+/**
+ * The messages that may overtake the loading if nothing shows that the owner is new. It is a part of a broker's cache of
+ * 1,024 messages, which leaves room for other producers.
+ */
+const allowance = 256;
+
+/** A non-reliable topic keeps nothing for an absent consumer, whose backoff may last as long as the outage. */
+export function holdForConsumers(failover: Failover, sender: HeldSender, options: HoldOptions): FailoverHold {
+  return new FailoverHold(failover, sender, failover.recoveredAt + Math.min(failover.outageMs, options.failoverHoldMs));
+}
+
+/**
+ * Loads the subscriptions of a reliable topic, and holds its messages meanwhile. If some cannot be loaded, the hold gives
+ * their consumers the time to do it.
+ *
+ * Only the result is shared, because a request of a Worker cannot wait for another.
+ */
+export function holdForSubscriptions(
+  cluster: Cluster,
+  arrival: Arrival,
+  sender: HeldSender,
+  { failoverHoldMs, subscriptions = [] }: HoldOptions,
+): FailoverHold {
+  const { kind, outageMs, recoveredAt } = arrival;
+  const waitMs = kind === "move" ? Math.min(Math.max(outageMs, minConsumerWaitMs), failoverHoldMs) : 0;
+  const endsAt = () => recoveredAt + (arrival.loaded === "all" ? 0 : waitMs);
+  if (arrival.loaded) {
+    return new FailoverHold(arrival, sender, endsAt());
+  }
+  const remainingMs = Math.max(0, recoveredAt + waitMs - now());
+  const hold = new FailoverHold(arrival, sender, now() + remainingMs + maxLoadMs, waitMs > 0 ? 0 : allowance);
+  const { signal, end } = timeLimit(remainingMs + maxLoadMs, cluster.closed);
+  const loading = prepareOwner(cluster, arrival, subscriptions, remainingMs, signal).then((areAllLoaded) => {
+    end();
+    if (!cluster.closed.aborted) {
+      arrival.loaded ??= areAllLoaded ? "all" : "some";
+    }
+    hold.endAt(endsAt());
+  });
+  // Otherwise, processes that each send one message would never load anything.
+  cluster.brokers.keepOpenUntil(loading);
+  return hold;
+}
