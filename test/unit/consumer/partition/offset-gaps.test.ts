@@ -13,7 +13,7 @@ interface Details {
 
 function start() {
   const reported: Gap[] = [];
-  const gaps = new OffsetGaps((gap) => reported.push(gap));
+  const gaps = new OffsetGaps(isShared, (gap) => reported.push(gap));
   gaps.onOpen(false);
 
   /** Receives the offsets from `first` to `last`, which `brokerAddr` has stored. */
