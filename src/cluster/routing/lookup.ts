@@ -1,5 +1,6 @@
 import { TopicLookupResponse_LookupType as LookupType, topicLookup } from "../../../gen/danube/danube_api_wire.ts";
 import type { EventLog } from "../../events.ts";
+import { now } from "../../lib/time.ts";
 import { isStatusFailure } from "../../transport/call-failure.ts";
 import * as Code from "../../wire/code.ts";
 import type { BrokerClient } from "../connections/broker-client.ts";
@@ -11,6 +12,7 @@ import {
   createAddressResolver,
 } from "./address-resolver.ts";
 import type { LookupContext, LookupResponse } from "./lookup-context.ts";
+import { OwnerChanges } from "./owner-changes.ts";
 import { waitForNewOwner } from "./owner-poll.ts";
 import type { Lookup, Owner } from "./ownership.ts";
 import { followRedirects } from "./redirects.ts";
@@ -31,15 +33,19 @@ export interface Lookups {
   isServing(owner: Owner, signal: AbortSignal): Promise<boolean>;
   /** Polls the other brokers until one takes over from an unresponsive owner; see owner-poll.ts. */
   waitForNewOwner(owner: Owner, signal: AbortSignal): Promise<Owner | undefined>;
+  /** Returns the longest time for which the broker can have owned its topic, judging by earlier lookups. */
+  maxTenureMs(owner: Owner): number;
 }
 
 export function createLookups(options: LookupOptions): Lookups {
   const { seeds, brokers, events, attemptTimeoutMs } = options;
   const { addressing = createAddressResolver({ ...options, seeds: seeds.urls }) } = options;
   const { intern, targetOf, markReachable, wasReachable } = addressing;
+  const changes = new OwnerChanges();
 
   async function query(queriedBroker: Target, topic: string, signal: AbortSignal): Promise<LookupResponse> {
     const callOptions = { timeoutMs: attemptTimeoutMs, signal };
+    const queriedAt = now();
     try {
       const response = await brokers.unary(queriedBroker, topicLookup, { topic }, callOptions);
       const type = response.responseType === LookupType.Connect ? "connect" : "redirect";
@@ -50,10 +56,12 @@ export function createLookups(options: LookupOptions): Lookups {
       if (type === "connect") {
         markReachable(brokerUrl);
       }
+      changes.record(topic, brokerUrl, queriedAt);
       return { queriedBroker, type, target, brokerUrl };
     } catch (reason) {
       if (isStatusFailure(reason) && reason.status === Code.NotFound) {
         markReachable(queriedBroker.url);
+        changes.record(topic, undefined, queriedAt);
         return { queriedBroker, type: "not-found", target: queriedBroker, brokerUrl: queriedBroker.url };
       }
       throw reason;
@@ -90,6 +98,7 @@ export function createLookups(options: LookupOptions): Lookups {
       return toOwner(topic, await followRedirects(context, await context.querySeeds(), onLoading));
     },
     isServing: async ({ target, topic }, signal) => (await query(target, topic, signal)).type === "connect",
+    maxTenureMs: ({ topic, brokerUrl }) => changes.maxTenureMs(topic, brokerUrl),
     async waitForNewOwner(previousOwner, signal) {
       const response = await waitForNewOwner(createContext(previousOwner.topic, signal), previousOwner, signal);
       return response && toOwner(previousOwner.topic, response);

@@ -17,6 +17,9 @@ const establishedAfterMs = 1_000;
  *
  * A session that was not reading has no such evidence. It infers a seek if the same broker, on the same connection,
  * starts again with a message that was acknowledged.
+ *
+ * After a failover, another client may repair the cursor with a seek, which repeats nothing. Until the new owner has
+ * delivered a message, a seek therefore counts only if it brings back one from before the new log.
  */
 export class SeekDetector {
   #openedAt = 0;
@@ -27,6 +30,10 @@ export class SeekDetector {
   #orphaned: ConsumerStream | undefined;
   /** Set while the next messages may reveal a seek during an absence. */
   #progressBeforeAbsence: AckProgress | undefined;
+  /** The start of a log that may have replaced another, until a message arrives. */
+  #newLogStart: number | undefined;
+  /** When the consumer was opened that has noticed a seek which may have been a repair. */
+  #undecidedSeek: number | undefined;
 
   /** Call when a health check has confirmed the consumer. */
   onAlive(): void {
@@ -42,20 +49,29 @@ export class SeekDetector {
     }
   }
 
-  /** Call before `opened` becomes the session's stream. */
-  onOpen(session: SessionView, opened: ConsumerStream): void {
+  /**
+   * Call before `opened` becomes the session's stream.
+   *
+   * @param newLogStart The offset at which a new owner's log continues, if it may have replaced the former one.
+   */
+  onOpen(session: SessionView, opened: ConsumerStream, newLogStart?: number): void {
     const previous = session.stream;
+    this.#newLogStart = newLogStart ?? this.#newLogStart;
     if (previous?.consumerId === opened.consumerId) {
       return;
     }
     const isSameBroker = previous !== undefined && previous.owner.brokerUrl === opened.owner.brokerUrl;
     const isSeek = isSameBroker && previous === this.#orphaned;
     const wasAbsent = isSameBroker && hasLeft(session) && !previous.call?.isConnectionReplaced();
-    if (isSeek) {
+    const mayBeRepair = this.#newLogStart !== undefined;
+    if (isSeek && mayBeRepair) {
+      this.#undecidedSeek = this.#openedAt;
+    } else if (isSeek) {
       reportSeek(session, this.#openedAt, this.#isEstablished);
     }
-    this.#progressBeforeAbsence = wasAbsent && !isSeek ? session.messages?.ledger.ackProgress(true) : undefined;
-    this.#mayBeReplaced = previous ? !isSeek && !wasAbsent : session.options.seeksToStart === true;
+    this.#progressBeforeAbsence =
+      wasAbsent && !isSeek && !mayBeRepair ? session.messages?.ledger.ackProgress(true) : undefined;
+    this.#mayBeReplaced = previous ? mayBeRepair || (!isSeek && !wasAbsent) : session.options.seeksToStart === true;
     this.#orphaned = undefined;
     this.#openedAt = now();
     this.#isEstablished = false;
@@ -64,6 +80,11 @@ export class SeekDetector {
   /** Call before the ledger receives the message. */
   onMessage(session: SessionView, message: DeliveredMessage): void {
     this.#isEstablished ||= now() - this.#openedAt >= establishedAfterMs;
+    if (this.#undecidedSeek !== undefined && offsetOf(message) < (this.#newLogStart ?? 0)) {
+      reportSeek(session, this.#undecidedSeek, true);
+    }
+    this.#undecidedSeek = undefined;
+    this.#newLogStart = undefined;
     const progress = this.#progressBeforeAbsence;
     if (!progress || message.deliveryCount > 1) {
       return;

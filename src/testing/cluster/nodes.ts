@@ -5,7 +5,7 @@ import type { Server } from "../server/tcp-server.ts";
 import type { ClusterObserver } from "../state/fault-effects.ts";
 import type { ClusterMetadata, TopicRecord } from "../state/metadata.ts";
 import type { ClusterOptions } from "../state/options.ts";
-import { dropUnexported } from "../topics/rewind-log.ts";
+import { dropUnexported, exportLog } from "../topics/rewind-log.ts";
 import type { ServedTopic } from "./cluster-topics.ts";
 
 const drainStepMs = 4;
@@ -168,6 +168,8 @@ export class BrokerNodes {
           const nextOwner = this.#findLeastLoaded(index) ?? index;
           if (nextOwner !== index && dispatch.faults.has("killed-broker-loses-log")) {
             dropUnexported(record, this.#observer);
+          } else if (nextOwner !== index && record.log) {
+            exportLog(record);
           }
           this.#assign(record, nextOwner);
         }

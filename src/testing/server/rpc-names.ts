@@ -7,6 +7,7 @@ export const rpcNames: readonly string[] = Object.keys({
   CreateProducer: true,
   SendMessage: true,
   HealthCheck: true,
+  ListSegmentDescriptors: true,
   Subscribe: true,
   ReceiveMessages: true,
   Ack: true,

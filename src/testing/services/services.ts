@@ -4,6 +4,7 @@ import {
   TopicLookupResponse_LookupType as LookupType,
   ProducerService,
 } from "../../../gen/danube/danube_api_pb.ts";
+import { StorageService } from "../../../gen/danube/danube_storage_pb.ts";
 import { sleep } from "../../lib/timers.ts";
 import { type AccessRecords, registerSecurityAdmin } from "../admin/access.ts";
 import { registerBrokerAdmin, registerNamespaceAdmin } from "../admin/brokers.ts";
@@ -32,7 +33,7 @@ export interface ServicesOptions {
   intercept: RpcInterceptor;
 }
 
-/** Registers a broker's discovery and CreateProducer RPCs. */
+/** Registers a broker's discovery, storage and CreateProducer RPCs. */
 export function registerServices(
   router: ConnectRouter,
   { broker, clusterContext, addressesOf, proxy, intercept }: ServicesOptions,
@@ -61,6 +62,15 @@ export function registerServices(
         partitions: metadata.partitionsOf(resolveTopicName(topic)),
       })),
   });
+
+  router.rpc(StorageService.method.listSegmentDescriptors, ({ topic, afterOffset = -1n }, context) =>
+    intercept("ListSegmentDescriptors", context, () => {
+      const { storedLength = 0, storedAt = 0 } = metadata.topics.get(topic) ?? {};
+      const segment = { endOffset: BigInt(storedLength - 1), createdAt: BigInt(Math.floor(storedAt / 1_000)) };
+      const isShared = !clusterContext.standalone && clusterContext.options.storage !== "local";
+      return { segments: isShared && segment.endOffset > afterOffset ? [segment] : [] };
+    }),
+  );
 
   router.rpc(ProducerService.method.createProducer, (request, context) =>
     intercept("CreateProducer", context, async () => {

@@ -25,8 +25,10 @@ export interface TopicRecord {
   owner: number | undefined;
   /** Whether the owner is handing the topic over. Lookups find no owner in that time. */
   isMoving?: boolean;
-  /** The length of the exported log, or `undefined` if the topic has never been unloaded. Only a move exports it. */
+  /** The length of the exported log, or `undefined` if the topic has never been unloaded. Only a change of owner exports it. */
   storedLength?: number | undefined;
+  /** When the exported log last grew, in milliseconds since the epoch. */
+  storedAt?: number | undefined;
   /** The topic's log. Set only while no broker has the topic loaded. */
   log: TopicLog | undefined;
   /** `order` counts the accepted messages of all topics. */

@@ -45,3 +45,12 @@ export function dropUnexported(record: TopicRecord, observer: ClusterObserver | 
   }
   record.log = { ...log, messages: log.messages.slice(0, end), cursors };
 }
+
+/** Exports the log of an unloaded topic, as an owner does that hands it over, or that has restored it after a crash. */
+export function exportLog(record: TopicRecord): void {
+  const length = record.log?.messages.length ?? 0;
+  if (length !== (record.storedLength ?? 0)) {
+    record.storedLength = length;
+    record.storedAt = Date.now();
+  }
+}

@@ -1,0 +1,184 @@
+import type { StoredRange } from "../../cluster/operations/stored-log.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
+import {
+  attemptCheck,
+  type CursorCalls,
+  type ExportedLog,
+  endOf,
+  isAtOrPastEnd,
+} from "../../provisioning/cursors/cursor-calls.ts";
+import { isSingleConsumer } from "../../wire/subscription-type.ts";
+import type { SessionView } from "./interfaces.ts";
+import type { LogPosition } from "./log-position.ts";
+
+/**
+ * For this long after a change of owner, a subscription without a consumer counts as untouched. Later, a replica may
+ * have come and gone, or an operator may have moved the cursor.
+ */
+const untouchedMs = 10_000;
+/** An export within this time is a handover's or the new owner's, because a failover takes at least 21 s. */
+const recentExportMs = 15_000;
+/** Between its exported end and this many messages before its head, a new owner's log cannot be read. */
+const cachedMessages = 1_024;
+
+/** What a session knows when it finds that its topic has a new owner. */
+export interface OwnerChange {
+  readonly owner: Owner;
+  /** Whether the former owner was lost. An evicted broker instead ends its streams, as in a planned move. */
+  readonly isFailover: boolean;
+  /** The offset is -1 unless the session has received a message from the log of the former owner. */
+  readonly position: Pick<LogPosition, "offset" | "publishTime" | "oldLogTime">;
+  /** Returns the longest time for which the broker can have owned the topic. */
+  maxTenureMs(): number;
+}
+
+/** The findings about a new owner's log and the subscription's cursor. */
+export interface CursorCheck {
+  /** Whether the log is proven to lack a message that the session has received. */
+  readonly isLogLost: boolean;
+  /** The offset at which the log continues, if it may have been replaced. */
+  readonly start: number | undefined;
+  /** Whether the cursor may still be ahead of `start`. */
+  readonly maySkip: boolean;
+  /** Whether only a replica that has received the end of the old log can tell if the cursor is ahead. */
+  readonly needsReplica?: boolean;
+}
+
+const intact: CursorCheck = { isLogLost: false, start: undefined, maySkip: false };
+
+/**
+ * A workaround for `cursor-is-stored-late`. After a failover, the stored cursor can be ahead of the new log, and the
+ * subscription then skips new messages. This moves it back to the start of that log. Call it before Subscribe, because
+ * the first replica that connects ends the repair for all others. Never rejects.
+ */
+export async function repairCursor(
+  session: SessionView,
+  calls: CursorCalls,
+  change: OwnerChange,
+  signal: AbortSignal,
+): Promise<CursorCheck> {
+  const repair = new Repair(session, calls, change);
+  const isReliable = (await session.resolveDispatch(signal, change.owner.target)) !== "non-reliable";
+  return isReliable ? ((await attemptCheck(() => repair.run(), signal)) ?? repair.unfinished()) : intact;
+}
+
+class Repair {
+  readonly #session: SessionView;
+  readonly #calls: CursorCalls;
+  readonly #change: OwnerChange;
+  #exported: ExportedLog | undefined;
+  #isLogLost = false;
+
+  constructor(session: SessionView, calls: CursorCalls, change: OwnerChange) {
+    this.#session = session;
+    this.#calls = calls;
+    this.#change = change;
+  }
+
+  /** Resolves with `undefined` if the client may not make a call, or cannot decide. */
+  async run(): Promise<CursorCheck | undefined> {
+    const { isFailover, position } = this.#change;
+    this.#exported = await this.#calls.exported();
+    const exportedEnd = this.#exported?.end ?? 0;
+    // A planned move exports the whole log. With local storage, it makes a log of one message look like an empty one.
+    if (!isFailover && position.offset < Math.max(1, exportedEnd)) {
+      return intact;
+    }
+    const range = await this.#calls.range();
+    const end = range && endOf(range, this.#exported);
+    if (!range || end === undefined) {
+      return undefined;
+    }
+    if (position.offset < exportedEnd) {
+      return this.#withoutWitness(end, exportedEnd);
+    }
+    const isLogLost = end <= position.offset || (await this.#isReplaced(range));
+    this.#isLogLost = isLogLost === true;
+    return isLogLost ? this.#withLostLog(range, end) : isLogLost === false ? intact : undefined;
+  }
+
+  unfinished(): CursorCheck {
+    const maySkip = this.#isLogLost || this.#change.isFailover;
+    return { isLogLost: this.#isLogLost, start: maySkip ? this.#exported?.end : undefined, maySkip };
+  }
+
+  /** Whether a log that has grown past the session's position holds another message there. */
+  async #isReplaced({ first, firstAt = 0, end, lastAt }: StoredRange): Promise<boolean | undefined> {
+    const { isFailover, position } = this.#change;
+    const publishTime = end === position.offset + 1 ? lastAt : await this.#calls.publishTimeAt(position.offset);
+    if (publishTime !== undefined) {
+      return publishTime !== position.publishTime;
+    }
+    // An export that ends early proves nothing, because the owner may yet export what the write buffer has restored.
+    return this.#exported?.end ? undefined : isFailover && first === 0 && firstAt > position.oldLogTime;
+  }
+
+  async #withLostLog(range: StoredRange, end: number): Promise<CursorCheck | undefined> {
+    const start = await this.#findStart(range, end);
+    const settled = { isLogLost: true, start: start ?? end, maySkip: false };
+    const diagnosis = await this.#diagnose();
+    if (!diagnosis) {
+      return undefined;
+    }
+    const { status, consumers, backlog } = diagnosis;
+    // The log may have grown since its end was read, so the cursor is at least this.
+    const cursor = end - backlog;
+    if (consumers > 0 || status === "subscription_not_found" || (backlog > 0 && cursor <= (start ?? 0))) {
+      return settled;
+    }
+    if (start !== undefined && start < end && status !== "unknown" && this.#isUntouched()) {
+      const isReadable = start === 0 || end - start < cachedMessages;
+      const hasMoved = (isReadable || backlog < cachedMessages) && (await this.#seek(start));
+      return hasMoved && isReadable ? settled : undefined;
+    }
+    const hasMoved = (await isAtOrPastEnd(this.#calls, diagnosis, end, this.#exported)) && (await this.#seek(end));
+    if (!hasMoved && start === end && this.#isUntouched() && status === "caught_up") {
+      throw new Error("the log has grown during the check");
+    }
+    return hasMoved && start === end ? settled : undefined;
+  }
+
+  /**
+   * Returns the offset of the new log's first message, if it is known. A broker that has owned the topic before
+   * resumes its own outdated log, whose messages have been handled.
+   */
+  async #findStart({ first, firstAt, lastAt }: StoredRange, end: number): Promise<number | undefined> {
+    const start = this.#exported?.end ?? 0;
+    if (start === end) {
+      return start;
+    }
+    const publishTime = start === first ? firstAt : ((await this.#calls.publishTimeAt(start)) ?? lastAt);
+    return (publishTime ?? 0) > this.#change.position.oldLogTime ? start : undefined;
+  }
+
+  /** The session has received nothing that could be lost, but its replicas or its predecessor may have. */
+  async #withoutWitness(end: number, start: number): Promise<CursorCheck | undefined> {
+    const { options, isStandby } = this.#session;
+    const hasReceivedAll = isSingleConsumer(options.type) && !isStandby && this.#change.position.offset >= 0;
+    const isRestored = Date.now() - (this.#exported?.at ?? 0) < recentExportMs;
+    if (hasReceivedAll || isRestored || !this.#isUntouched()) {
+      return intact;
+    }
+    const diagnosis = await this.#diagnose();
+    if (!diagnosis) {
+      return undefined;
+    }
+    if (diagnosis.consumers === 0 && end > start) {
+      return { ...intact, needsReplica: end - diagnosis.backlog > start };
+    }
+    const isAtEnd = diagnosis.consumers === 0 && (await isAtOrPastEnd(this.#calls, diagnosis, end, this.#exported));
+    return !isAtEnd || (await this.#seek(end)) ? { ...intact, start: end === start ? start : undefined } : undefined;
+  }
+
+  #isUntouched(): boolean {
+    return this.#change.maxTenureMs() < untouchedMs;
+  }
+
+  #diagnose(): ReturnType<CursorCalls["diagnose"]> {
+    return this.#calls.diagnose(this.#session.options.subscription);
+  }
+
+  #seek(offset: number): Promise<boolean> {
+    return this.#calls.seek(this.#session.options.subscription, offset);
+  }
+}

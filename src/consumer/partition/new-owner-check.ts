@@ -1,0 +1,73 @@
+import { isOwnerDown } from "../../cluster/errors/disruption.ts";
+import type { Owner } from "../../cluster/routing/ownership.ts";
+import type { DanubeError } from "../../errors.ts";
+import { now } from "../../lib/time.ts";
+import { sleep } from "../../lib/timers.ts";
+import { type CursorCheck, repairCursor } from "./cursor-repair.ts";
+import type { FailoverReporter } from "./failover-reporter.ts";
+import type { SessionView } from "./interfaces.ts";
+import type { Membership } from "./membership.ts";
+
+/** How long a session leaves the first Subscribe to a replica that can repair the cursor. It exceeds the default backoff. */
+const replicaWaitMs = 3_000;
+
+/** Has a session repair its cursor before it subscribes at a new owner, and keeps the result for its next stream. */
+export class NewOwnerCheck {
+  readonly #session: SessionView;
+  readonly #membership: Membership;
+  readonly #failovers: FailoverReporter;
+  #latest: { readonly owner: Owner; readonly check: CursorCheck } | undefined;
+  /** When the latest health check was sent that the former owner has confirmed. */
+  #servedAt = Number.NEGATIVE_INFINITY;
+  /** Whether the owner was down while the session waited for its first stream. */
+  #hasStartedInOutage = false;
+
+  constructor(session: SessionView, membership: Membership, failovers: FailoverReporter) {
+    this.#session = session;
+    this.#membership = membership;
+    this.#failovers = failovers;
+  }
+
+  onAlive(queriedAt: number): void {
+    this.#servedAt = queriedAt;
+  }
+
+  onRetry(error: DanubeError): void {
+    this.#hasStartedInOutage ||= !this.#session.stream && isOwnerDown(error);
+  }
+
+  /** Returns `undefined` if there is nothing to check. */
+  run(owner: Owner, signal: AbortSignal): Promise<void> | undefined {
+    const { stream, options } = this.#session;
+    const hasSeenFailover = !stream && this.#hasStartedInOutage && Number.isFinite(options.cursors?.maxTenureMs(owner));
+    const change = hasSeenFailover ? "failover" : this.#failovers.changeTo(owner);
+    return change && this.#repair(owner, change === "failover", signal);
+  }
+
+  /** Returns the result for a stream that has just opened, if it is the first one with its broker. */
+  take(owner: Owner): CursorCheck | undefined {
+    const check = this.#latest?.owner.brokerUrl === owner.brokerUrl ? this.#latest.check : undefined;
+    this.#latest = undefined;
+    this.#failovers.position.isOutdated ||= check !== undefined && (check.maySkip || check.start !== undefined);
+    return check;
+  }
+
+  async #repair(owner: Owner, isFailover: boolean, signal: AbortSignal): Promise<void> {
+    const { cursors } = this.#session.options;
+    const { offset, publishTime, oldLogTime, isOutdated } = this.#failovers.position;
+    if (!cursors || (!isFailover && (offset < 0 || isOutdated))) {
+      return;
+    }
+    const position = { offset: isOutdated ? -1 : offset, publishTime, oldLogTime };
+    const maxTenureMs = () => Math.min(cursors.maxTenureMs(owner), now() - this.#servedAt);
+    const change = { owner, isFailover, position, maxTenureMs };
+    // Within a client, no seek overlaps a Subscribe.
+    const check = await this.#membership.withLock(signal, () =>
+      repairCursor(this.#session, cursors.calls(signal), change, signal),
+    );
+    this.#latest = { owner, check };
+    if (check.needsReplica) {
+      await sleep(replicaWaitMs, signal);
+    }
+  }
+}

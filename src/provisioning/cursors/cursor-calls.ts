@@ -1,0 +1,120 @@
+import { listSegmentDescriptors } from "../../../gen/danube/danube_storage_wire.ts";
+import { explainConsumerStall, peekMessages, seekSubscription } from "../../../gen/danube_admin/danube_admin_wire.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
+import { callOptionalAdmin, isAdminCallRefused } from "../../cluster/operations/optional-admin.ts";
+import { awaitOptional, optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
+import { fetchStoredRange, type StoredRange } from "../../cluster/operations/stored-log.ts";
+import { type BrokerDiagnosis, toDiagnosis } from "../../cluster/operations/topic-admin.ts";
+import { DanubeError } from "../../errors.ts";
+import { shellCommand } from "../../lib/shell-command.ts";
+import type { RpcInvoker } from "../../wire/rpc.ts";
+
+/** The part of a log that is in shared storage. A new owner continues after it, unless it can restore more. */
+export interface ExportedLog {
+  /** The offset after the last exported message, or 0. */
+  readonly end: number;
+  /** The time of the last export by the broker's clock, to the second, or 0. */
+  readonly at: number;
+}
+
+/**
+ * The calls with which a client checks and repairs the cursors of a reliable topic or partition. Each of them resolves
+ * with `undefined` if the client may not make it, and rejects after any other failure.
+ */
+export interface CursorCalls {
+  exported(): Promise<ExportedLog | undefined>;
+  range(): Promise<StoredRange | undefined>;
+  /** Needs `ReadPayload`. Also resolves with `undefined` if the broker cannot read the message. */
+  publishTimeAt(offset: number): Promise<number | undefined>;
+  diagnose(subscription: string): Promise<BrokerDiagnosis | undefined>;
+  /** Also unloads the subscription. Resolves with whether the client may do that. */
+  seek(subscription: string, offset: number): Promise<boolean>;
+}
+
+/** A check that has failed is repeated from its start, because its findings may be outdated. */
+const maxAttempts = 2;
+
+/** @param admin Calls the owner through the `admin` option. Default: the messaging connection. */
+export function createCursorCalls(
+  cluster: Cluster,
+  topic: string,
+  admin: RpcInvoker | undefined,
+  signal: AbortSignal,
+): CursorCalls {
+  const direct: RpcInvoker = async (rpc, request) => {
+    const response = await callOptionalAdmin(cluster, topic, rpc, request, signal);
+    if (!response) {
+      const code = isAdminCallRefused(cluster, topic, rpc) ? "PERMISSION_DENIED" : "UNAVAILABLE";
+      throw new DanubeError(code, `${rpc.name} failed for ${topic}`);
+    }
+    return response;
+  };
+  const invoke: RpcInvoker = admin
+    ? (rpc, request) => awaitOptional(admin(rpc, request), optionalTimeoutMs(), signal)
+    : direct;
+
+  return {
+    async exported() {
+      const response = await unlessRefused(direct(listSegmentDescriptors, { topic }));
+      const last = response?.segments.at(-1);
+      return response && { end: Number(last?.endOffset ?? -1) + 1, at: Number(last?.createdAt ?? 0) * 1_000 };
+    },
+    range: () => unlessRefused(fetchStoredRange(invoke, topic)),
+    async publishTimeAt(offset) {
+      const startOffset = BigInt(offset);
+      const [message] = (await invoke(peekMessages, { topic, startOffset, count: 1 }).catch(() => {}))?.messages ?? [];
+      return message?.offset === startOffset ? Number(message.publishTime) : undefined;
+    },
+    async diagnose(subscription) {
+      const response = await unlessRefused(invoke(explainConsumerStall, { topic, subscription }));
+      return response && toDiagnosis(response, subscription);
+    },
+    seek: async (subscription, offset) =>
+      (await unlessRefused(invoke(seekSubscription, { topic, subscription, toOffset: BigInt(offset) }))) !== undefined,
+  };
+}
+
+/** Runs a check of cursors. Never rejects: resolves with `undefined` if it keeps failing. */
+export async function attemptCheck<T>(check: () => Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+  for (let attempt = 1; attempt <= maxAttempts && !signal.aborted; attempt++) {
+    try {
+      return await check();
+    } catch {
+      // The caller goes on without the check, and meets a lasting failure with its own next call.
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Returns the offset of the next message, or `undefined` if the response is ambiguous. A broker that cannot read the
+ * newest message in time, which then is an exported one, reports the oldest instead.
+ */
+export function endOf({ first, end }: StoredRange, exported: ExportedLog | undefined): number | undefined {
+  return exported ? Math.max(end, exported.end) : end === first + 1 ? undefined : end;
+}
+
+/**
+ * Whether the cursor is at `end` or past it, and the log still ends there. A seek to `end` then moves the cursor over
+ * no message, so it can neither repeat nor skip one, nor undo another client's seek.
+ */
+export async function isAtOrPastEnd(
+  calls: CursorCalls,
+  { status }: BrokerDiagnosis,
+  end: number,
+  exported: ExportedLog | undefined,
+): Promise<boolean> {
+  // The broker reports no backlog for a name with a slash, but an empty log has none.
+  const range = status === "caught_up" || (status === "unknown" && end === 0) ? await calls.range() : undefined;
+  return range !== undefined && endOf(range, exported) === end;
+}
+
+/** Returns the command that moves a cursor to an offset or a time. */
+export function seekCommand(topic: string, subscription: string, position: number | string): string {
+  return shellCommand("danube-js subscriptions seek", [topic, subscription, String(position)]);
+}
+
+function unlessRefused<T>(call: Promise<T>): Promise<T | undefined> {
+  return call.catch((error) => (isUnavailableFeature(error) ? undefined : Promise.reject(error)));
+}
