@@ -19,10 +19,11 @@ export interface Arrival extends Failover {
   /**
    * - `"move"`: the topic has another owner, after a planned move or a failover. A producer that has had to wait for its
    *   first owner counts too.
-   * - `"restart"`: the owner is the same. The topic may have been elsewhere in between.
+   * - `"restart"`: the owner was lost, and has come back with the log that the producer has written to.
+   * - `"return"`: the owner is the same, but the topic may have been elsewhere in between.
    * - `"first"`: the client knows no earlier owner.
    */
-  readonly kind: "move" | "restart" | "first";
+  readonly kind: "move" | "restart" | "return" | "first";
   /** Which of the topic's subscriptions are known to be loaded. Unset until a producer has tried to load them. */
   loaded?: "all" | "some";
 }
@@ -139,7 +140,11 @@ function classifyArrival(record: FailoverRecord, { brokerUrl, target }: Owner): 
     return recentFailures(record) ? "move" : "first";
   }
   // A seed that has created the topic is known by its URL, which may differ from the name that it advertises.
-  return [brokerUrl, target.url].includes(record.brokerUrl) ? "restart" : "move";
+  if (![brokerUrl, target.url].includes(record.brokerUrl)) {
+    return "move";
+  }
+  const hasSent = !record.arrival || record.arrival.loaded !== undefined;
+  return hasSent && recentFailures(record)?.isBrokerLost ? "restart" : "return";
 }
 
 function recentFailures({ failures }: FailoverRecord): FailoverRecord["failures"] {

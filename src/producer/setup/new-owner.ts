@@ -16,6 +16,10 @@ export async function prepareOwner(
   consumerWaitMs: number,
   signal: AbortSignal,
 ): Promise<boolean> {
+  // A broker that continues its own log skips nothing.
+  if (kind === "restart") {
+    return true;
+  }
   const { topic } = owner;
   const stored = (await callOptionalAdmin(cluster, topic, listSubscriptions, { name: topic }, signal))?.subscriptions;
   const options = { listed, stored, areListedLoaded: kind === "first", consumerWaitMs };

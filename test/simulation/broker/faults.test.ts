@@ -58,6 +58,20 @@ const trials: Trial[] = [
     },
   },
   {
+    fault: "late-subscription-skips-backlog",
+    with: ["0", "1", "4", "5"],
+    without: ["0", "1", "2", "3"],
+    async run({ subscribe, publish, move }) {
+      await subscribe();
+      await publish(...numbered(2));
+      await move();
+      await publish(...numbered(1_026, 2));
+      const stream = (await subscribe()).receive();
+      await stream.count(4);
+      return stream.texts().slice(0, 4);
+    },
+  },
+  {
     fault: "killed-broker-loses-log",
     with: ["after at 0"],
     without: ["before at 0", "after at 1"],

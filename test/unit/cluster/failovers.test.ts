@@ -7,6 +7,7 @@ import {
   recordCreation,
   recordFailure,
 } from "../../../src/cluster/routing/failovers.ts";
+import type { Owner } from "../../../src/cluster/routing/ownership.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { NotFound, Unavailable } from "../../../src/wire/code.ts";
 
@@ -15,19 +16,21 @@ const unreachable = new CallFailure("unreachable", "connection refused");
 const moved = new CallFailure("status", "producer with id 1 not found", { status: NotFound });
 const fromProxy = new CallFailure("status", "no healthy upstream", { status: Unavailable });
 
+const ownerAt = (url: string) => ({ brokerUrl: url, target: { url } }) as Owner;
+
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Fails a producer once a second, waits for `idleMs`, and recreates the producer with a new ID. */
-function recreateAfter(failure: CallFailure, seconds: number, idleMs = 0): FailoverRecord {
+function recreateAfter(failure: CallFailure, seconds: number, idleMs = 0, url = "http://b:6650"): FailoverRecord {
   const record = failoverRecordOf(new Map(), topic, "web");
-  recordCreation(record, 1n, 5);
+  recordCreation(record, 1n, ownerAt("http://a:6650"), 5);
   for (let i = 0; i < seconds; i++) {
     recordFailure(record, classify("SendMessage", failure, topic).error, 10_000);
     vi.advanceTimersByTime(1_000);
   }
   vi.advanceTimersByTime(idleMs);
-  recordCreation(record, 2n, 5);
+  recordCreation(record, 2n, ownerAt(url), 5);
   return record;
 }
 

@@ -11,7 +11,7 @@ interface Details {
   deliveryCount?: number;
 }
 
-function start() {
+function start(isShared = false) {
   const reported: Gap[] = [];
   const gaps = new OffsetGaps(isShared, (gap) => reported.push(gap));
   gaps.onOpen(false);
@@ -87,4 +87,32 @@ test("the range covers the time between the gap's neighbours", () => {
   expect(reported.map(({ from, to }) => [from, to].map((time) => Math.round((Date.now() - time) / 60_000)))).toEqual([
     [11, 4],
   ]);
+});
+
+test.each<[string, [number, number][], number[]]>([
+  ["a lone consumer reports it", [[100, 1_123]], [90]],
+  [
+    "a consumer that misses later messages too has a replica",
+    [
+      [100, 199],
+      [201, 1_123],
+    ],
+    [],
+  ],
+  [
+    "a consumer that receives one of its messages later has had a replica",
+    [
+      [100, 199],
+      [50, 50],
+      [200, 1_123],
+    ],
+    [],
+  ],
+])("a gap in a shared subscription: %s", (_, ranges, expected) => {
+  const { receive, counts } = start(true);
+  receive(0, 9, oldOwner);
+  for (const [first, last] of ranges) {
+    receive(first, last, newOwner);
+  }
+  expect(counts()).toEqual(expected);
 });
