@@ -37,7 +37,7 @@ export interface FailoverRecord {
   /** The broker that has returned `producerId`. */
   brokerUrl?: string | undefined;
   /** The failures since the producer was last created. */
-  failures: { readonly since: number; latestAt: number; isBrokerLost: boolean } | undefined;
+  failures: { readonly since: number; readonly first: Disruption; latestAt: number; isBrokerLost: boolean } | undefined;
   latest: Failover | undefined;
   arrival?: Arrival | undefined;
   /** The producer whose sends have been ending without a response, and the end of the first such send. */
@@ -98,7 +98,7 @@ export function endTimeoutStreak(record: FailoverRecord, producerId: bigint): vo
 }
 
 function recordDisruption(record: FailoverRecord, disruption: Disruption, since: number): void {
-  const failures = recentFailures(record) ?? { since, latestAt: 0, isBrokerLost: false };
+  const failures = recentFailures(record) ?? { since, first: disruption, latestAt: 0, isBrokerLost: false };
   failures.latestAt = now();
   failures.isBrokerLost ||= disruption === "lost-broker";
   record.failures = failures;
@@ -144,7 +144,8 @@ function classifyArrival(record: FailoverRecord, { brokerUrl, target }: Owner): 
     return "move";
   }
   const hasSent = !record.arrival || record.arrival.loaded !== undefined;
-  return hasSent && recentFailures(record)?.isBrokerLost ? "restart" : "return";
+  // Only the first failure is certain to concern this owner.
+  return hasSent && recentFailures(record)?.first === "lost-broker" ? "restart" : "return";
 }
 
 function recentFailures({ failures }: FailoverRecord): FailoverRecord["failures"] {

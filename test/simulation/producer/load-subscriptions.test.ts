@@ -17,7 +17,7 @@ async function start(sim: Simulation, ...deniedCalls: Rpc[]) {
   const { cluster, danube } = fixture;
   await cluster.createTopic(topic);
   for (const rpc of deniedCalls) {
-    cluster.fault(denied(rpc));
+    cluster.fault({ rpc, error: denied });
   }
 
   async function createProducer(options: Partial<ProducerOptions> = {}) {
@@ -157,7 +157,7 @@ describe("loading changes nothing", () => {
       });
       const arrange = {
         policy: () => admin.subscriptions.setFailurePolicy(topic, "billing", { maxRedeliveryCount: 99 }),
-        seek: () => admin.subscriptions.seek(topic, "billing", { offset: 1 }),
+        seek: () => admin.subscriptions.seek(topic, "billing", 1),
         slash: () => createOffline("shared", "team/billing"),
         deleted: () => admin.subscriptions.unsubscribe(topic, "billing"),
         reply: () => createOffline("shared", "requester-0b0f8f0e-6f0c-4a52-9d4e-3a1f6c7d8e9f"),
@@ -252,11 +252,11 @@ scenario("a message that only a former owner has refused is not sent", async (si
 scenario.each<SubscriptionType>(["shared", "exclusive"])(
   "a %s consumer reports what it has skipped",
   async (sim, type) => {
-    const { cluster, app, danube, createOffline, move } = await start(sim);
+    const { app, danube, createOffline, createProducer, move } = await start(sim, "ListSubscriptions");
     await createOffline(type);
-    await cluster.publish(topic, "before");
+    const producer = await createProducer();
     await move();
-    await Promise.all(backlog.map((text) => cluster.publish(topic, text)));
+    await sendBacklog(producer);
     await sim.sleep(1_000);
     const consumer = await danube.subscribe({ topic, subscription: "billing", type });
     await consumer.run(() => {}, { limit: 1_025 });
