@@ -9,6 +9,7 @@ import { rewindLog } from "./topics/rewind-log.ts";
 import { loadTopic, type ProducerEntry, type Topic, type UnloadCause } from "./topics/topic.ts";
 import { notServedError, resolveTopicName } from "./topics/topic-name.ts";
 import { addTopic } from "./topics/topic-record.ts";
+import { reopenLog } from "./topics/unreadable-messages.ts";
 
 /**
  * A broker and its loaded topics. Its responses match those of a real broker, including the exact text of the error
@@ -54,6 +55,9 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
     if (staleLength !== undefined) {
       staleLogs.delete(record.name);
       rewindLog(record, staleLength, "log-query-opens-stale-log", observer);
+    }
+    if (record.log) {
+      reopenLog(record.log, record.log.killedOn === index, record.storedLength ?? 0, faults);
     }
     const topic = loadedTopics.get(record.name) ?? loadTopic(record, clusterContext, (id) => consumers.delete(id));
     loadedTopics.set(record.name, topic);
@@ -173,6 +177,9 @@ export function createBroker(index: number, clusterContext: ClusterContext): Bro
         }
       }
       topic?.unload(cause);
+      if (topic?.record.log) {
+        topic.record.log.killedOn = cause === "killed" ? index : undefined;
+      }
       if (topic && topicsWithSecondLog.has(topic) && cause !== "killed") {
         // The broker hands over the end of the log that it has never written to.
         rewindLog(topic.record, 0, "early-producer-opens-second-log", observer);

@@ -8,6 +8,7 @@ export const exceptions = {
   "a subscription that loads late after a move skips messages": "known-issues.md#moves",
   "key-shared-keeps-departed-consumers": "known-issues.md#key-shared-subscriptions",
   "sixth-delivery-stops-subscription": "known-issues.md#stalled-subscriptions",
+  "restart-hides-moved-log": "known-issues.md#moves",
   "non-reliable topics deliver only to connected consumers": "reliability.md#delivery-guarantees",
   "non-reliable topics drop what a slow link cannot carry": "reliability.md#delivery-guarantees",
   "both replicas handle a window of messages during a takeover": "consuming.md#scaling-out",

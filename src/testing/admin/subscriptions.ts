@@ -14,7 +14,7 @@ export function registerSubscriptions(router: ConnectRouter, options: AdminServi
   const configuredWindow = dispatch.maxUnacked === defaultWindow ? undefined : dispatch.maxUnacked;
   const listNames = (topic: string) => listSubscriptionNames(metadata.topics.get(topic));
 
-  /** Builds the ExplainConsumerStall response, without the real broker's human-readable suggestions. */
+  /** Builds the ExplainConsumerStall response, with only the suggestion that clients inspect. */
   function explainStall(name: string, subscription: string) {
     checkOwner(options, name);
     if (!listNames(name).includes(subscription)) {
@@ -30,12 +30,13 @@ export function registerSubscriptions(router: ConnectRouter, options: AdminServi
     if (backlog === 0) {
       return { status: "caught_up", consumerCount: BigInt(consumerCount), diagnosis: "All messages are acknowledged." };
     }
-    const inFlight = consumerCount === 0 ? 0 : (loaded?.inFlightCount() ?? 0);
+    const inFlight = consumerCount === 0 ? 0 : loaded?.inFlightCount();
     return {
       status: consumerCount === 0 ? "no_active_consumers" : "backlogged_or_stalled",
       consumerCount: BigInt(consumerCount),
       backlog: BigInt(backlog),
-      inFlightCount: BigInt(inFlight),
+      inFlightCount: BigInt(inFlight ?? 0),
+      suggestions: inFlight === undefined ? ["The dispatcher did not report its window."] : [],
       diagnosis: `Backlog: ${backlog}. Connected consumers: ${consumerCount}.`,
     };
   }

@@ -39,8 +39,8 @@ export interface Subscription {
   onRemoved(consumer: Consumer): void;
   /** Applies new settings, also to the messages that are in flight. */
   configure(settings: SubscriptionSettings): void;
-  /** Returns the number of messages that occupy the window. */
-  inFlightCount(): number;
+  /** Returns the number of messages that occupy the window, or `undefined` while the subscription's work is blocked. */
+  inFlightCount(): number | undefined;
   ack(offset: bigint): Promise<void>;
   nack(offset: bigint, delayMs: number, reason: string | undefined): Promise<void>;
   /** Extends a message's ack deadline. Returns whether the message is unacknowledged. */

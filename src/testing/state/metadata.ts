@@ -14,6 +14,12 @@ export interface TopicLog {
   cursors: Map<string, bigint>;
   /** Base64 checkpoints of unacknowledged messages, by subscription and offset. */
   checkpoints: Map<string, Map<bigint, string>>;
+  /** The messages that the owner's log file has after their successors. */
+  swapped?: WeakSet<object> | undefined;
+  /** The number of exported messages that the owner cannot read, because it has restarted. */
+  hiddenLength?: number | undefined;
+  /** The index of the broker that was killed while it had the topic loaded. */
+  killedOn?: number | undefined;
 }
 
 /** A topic's cluster metadata, independent of the broker that serves it. */

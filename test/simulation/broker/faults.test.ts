@@ -87,6 +87,21 @@ const trials: Trial[] = [
       return texts.map((text, i) => `${text} at ${stream.messages[i]?.msgId?.topicOffset}`);
     },
   },
+  {
+    fault: "restart-hides-moved-log",
+    with: ["0 after the restart", "before", "after"],
+    without: ["2 after the restart", "before", "after"],
+    async run({ sim, cluster, owner, subscribe, publish, move }) {
+      await subscribe();
+      await publish("before");
+      await move();
+      await publish("after");
+      await cluster.restart(owner());
+      const { length } = await textsOf(sim, (await subscribe()).receive(), 0);
+      await move();
+      return [`${length} after the restart`, ...(await textsOf(sim, (await subscribe()).receive(), 2))];
+    },
+  },
 ];
 
 async function attempt(
@@ -158,4 +173,20 @@ describe("after a failover", () => {
   scenario("without cursor-is-stored-late, nothing is repeated or skipped", (sim) =>
     attempt(sim, failOver(11_000), numbered(4, 4), ["killed-broker-loses-log"]),
   );
+});
+
+scenario.each([
+  ["stops a subscription that is far behind", ["concurrent-sends-disorder-log"], 1_023, 1],
+  ["spares one that reads from the cache", ["concurrent-sends-disorder-log"], 1_022, 10],
+  ["is enabled only by name", "0.23", 1_023, 10],
+] as const)("concurrent-sends-disorder-log %s", (sim, _, faults, laterCount, count) => {
+  const later = numbered(laterCount);
+  async function run({ subscribe, publish }: Context): Promise<string[]> {
+    const consumer = await subscribe();
+    await publish("alone");
+    await Promise.all([publish("first"), publish("second")]);
+    await publish(...later);
+    return textsOf(sim, consumer.receive(), count);
+  }
+  return attempt(sim, { run }, ["alone", "first", "second", ...later].slice(0, count), faults);
 });

@@ -44,8 +44,11 @@ test("emulates unread-stream-blocks-subscription", async () => {
   }
 });
 
-test('"0.23" enables every bug that does not depend on the storage backend', () => {
-  expect(brokerFaults.filter((name) => !resolveFaults("0.23").has(name))).toEqual(["cold-reads-give-up"]);
+test('"0.23" enables every bug that does not depend on how a broker is set up', () => {
+  expect(brokerFaults.filter((name) => !resolveFaults("0.23").has(name))).toEqual([
+    "concurrent-sends-disorder-log",
+    "cold-reads-give-up",
+  ]);
   expect(resolveFaults(undefined).size).toBe(0);
 });
 
