@@ -28,6 +28,8 @@ interface SeedOutage {
   readonly pendingQueries: Map<string, { since: number; latestAt: number; failure?: string | undefined }>;
   /** Whether the `NO_BROKER_ANSWERS` warning has been emitted. */
   hasWarned: boolean;
+  /** Whether any seed has ever responded to a query. */
+  hasResponded: boolean;
 }
 
 export function createSeeds(urls: readonly string[], lastResponses: LastResponses = new Map()): Seeds {
@@ -41,9 +43,10 @@ export function createSeeds(urls: readonly string[], lastResponses: LastResponse
       preferredIndex = (preferredIndex + 1) % urls.length;
     }
   };
-  const outage: SeedOutage = { pendingQueries: new Map(), hasWarned: false };
+  const outage: SeedOutage = { pendingQueries: new Map(), hasWarned: false, hasResponded: false };
   const resetOutage = () => {
     outage.hasWarned = false;
+    outage.hasResponded = true;
     outage.pendingQueries.clear();
   };
   return {

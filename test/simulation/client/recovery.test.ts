@@ -246,18 +246,28 @@ describe("the process is suspended", () => {
 describe("no broker responds", () => {
   const all = [0, 1, 2];
 
-  scenario("a send waits, and warns with NO_BROKER_ANSWERS after 1 s", async (sim) => {
+  scenario("a send waits through a restart of all brokers, and reports only its stall", async (sim) => {
     const { cluster, app, send, stored } = await startProducer(sim);
     await Promise.all(all.map(cluster.kill));
     const sending = trackPromise(send("after"));
-    const warnedAfterMs = await sim.until(() => app.warnings("NO_BROKER_ANSWERS").length > 0);
-    expect(warnedAfterMs).toBeGreaterThanOrEqual(1_000);
-    expect(warnedAfterMs).toBeLessThan(2_000);
-    await sim.sleep(20_000);
+    await sim.sleep(45_000);
+    expect(app.warnings()).toMatchObject([{ code: "SEND_STALLED" }]);
     expect(sending.state).toBe("pending");
     await Promise.all(all.map(cluster.restart));
     await sim.until(() => sending.state === "resolved", 5_000);
     expect(stored()).toEqual(["before", "after"]);
+  });
+
+  scenario("a new client warns with NO_BROKER_ANSWERS after 1 s", async (sim) => {
+    const { cluster } = await startProducer(sim);
+    await Promise.all(all.map(cluster.kill));
+    const app = sim.spawn();
+    const creation = app.connect().createProducer({ topic });
+    const warnedAfterMs = await sim.until(() => app.warnings("NO_BROKER_ANSWERS").length > 0);
+    expect(warnedAfterMs).toBeGreaterThanOrEqual(1_000);
+    expect(warnedAfterMs).toBeLessThan(2_000);
+    await Promise.all(all.map(cluster.restart));
+    await creation;
   });
 
   scenario.slow("a subscription waits for longer than any timeout", async (sim) => {

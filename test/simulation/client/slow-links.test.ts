@@ -204,8 +204,7 @@ describe("failures during a transfer", () => {
     const resume = app.link.hang();
 
     await sim.until(() => app.events.some(({ type }) => type === "disconnected"), 10_500);
-    await sim.until(() => app.warnings("NO_BROKER_ANSWERS").length > 0, 2_000);
-    await sim.until(() => app.warnings("SEND_STALLED").length > 0, 13_000);
+    await sim.until(() => app.warnings("SEND_STALLED").length > 0, 15_000);
     resume();
     await uploads;
   });

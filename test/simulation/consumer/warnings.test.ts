@@ -71,15 +71,16 @@ scenario.each([undefined, 2])(
   },
 );
 
-scenario("NO_BROKER_ANSWERS: warns when the broker of an idle consumer dies", async (sim) => {
-  const { cluster, app, danube, warning } = await start(sim);
+scenario("NO_BROKER_ANSWERS: follows the stall when the broker of an idle consumer stays down", async (sim) => {
+  const { cluster, app, danube } = await start(sim);
   await cluster.createTopic(topic);
   const subscription = await danube.subscribe({ topic, subscription: "s" });
   await cluster.close();
-  await warning("NO_BROKER_ANSWERS");
-  expect(app.warnings()[0]).toMatchObject({
-    message: expect.stringMatching(/ECONNREFUSED.*; retrying$/),
-  });
+  expect(await sim.until(() => app.warnings("NO_BROKER_ANSWERS").length > 0, 62_000)).toBeGreaterThanOrEqual(60_000);
+  expect(app.warnings()).toMatchObject([
+    { code: "RECEIVE_STALLED" },
+    { message: expect.stringMatching(/ECONNREFUSED.*; retrying$/) },
+  ]);
   expect(subscription.status().ready).toBe(false);
 });
 

@@ -129,7 +129,9 @@ describe("when no broker responds", () => {
     await vi.advanceTimersByTimeAsync(1_000);
     behaviors[a] = connectionRefused(a);
     const end = call();
-    await vi.advanceTimersByTimeAsync(30_000);
+    await vi.advanceTimersByTimeAsync(59_000);
+    expect(warnings).toHaveLength(1);
+    await vi.advanceTimersByTimeAsync(2_000);
     expect(warnings).toHaveLength(2);
     end();
   });
