@@ -1,6 +1,7 @@
 import { createProducer, DispatchStrategy, sendMessage } from "../../gen/danube/danube_api_wire.ts";
 import { getSchema, getTopicSchemaConfig, listVersions } from "../../gen/danube_schema/schema_registry_wire.ts";
 import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
+import type { WriteTurns } from "../cluster/topics/write-turns.ts";
 import { memoize } from "../lib/memoize.ts";
 import { sanitizeText } from "../lib/safe-text.ts";
 import { readOriginalKey } from "../replay/original-key.ts";
@@ -14,6 +15,7 @@ const producerName = "danube-js-replay";
 export function createReplayConnection(
   parts: readonly OwnedPartition[],
   hasSubscription: ReplayConnection["hasSubscription"],
+  inTurn: WriteTurns,
 ): ReplayConnection {
   const { topic: firstName, partitions, dispatch, invoke, invokerFor } = parts[0] as OwnedPartition;
   const ownerOf = memoize((name: string) => parts.find(({ topic }) => topic === name) as OwnedPartition);
@@ -30,16 +32,18 @@ export function createReplayConnection(
     async send({ topic, partition, id, key, bytes, attributes, schema }) {
       const topicName = brokerTopicName(topic, partition);
       const { producerId } = await register(topicName);
-      const publishTime = Date.now();
-      return ownerOf(topicName).invoke(sendMessage, {
-        requestId: ++requestId,
-        msgId: { producerId, topicName, brokerAddr: "", topicOffset: 0n },
-        payload: bytes,
-        publishTime: BigInt(publishTime),
-        producerName,
-        attributes: { ...attributes, ...customIdAttribute(id, topic, publishTime) },
-        ...(key !== undefined && { routingKey: key }),
-        ...(schema && { schemaId: schema.schemaId, schemaVersion: schema.version }),
+      return inTurn(topicName, () => {
+        const publishTime = Date.now();
+        return ownerOf(topicName).invoke(sendMessage, {
+          requestId: ++requestId,
+          msgId: { producerId, topicName, brokerAddr: "", topicOffset: 0n },
+          payload: bytes,
+          publishTime: BigInt(publishTime),
+          producerName,
+          attributes: { ...attributes, ...customIdAttribute(id, topic, publishTime) },
+          ...(key !== undefined && { routingKey: key }),
+          ...(schema && { schemaId: schema.schemaId, schemaVersion: schema.version }),
+        });
       });
     },
     schemas: {

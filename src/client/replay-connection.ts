@@ -1,5 +1,7 @@
 import { isUnavailableFeature, queryOwner } from "../cluster/operations/admin-query.ts";
 import { runWithTimeout } from "../cluster/operations/operation-timeout.ts";
+import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
+import { writeTurnsOf } from "../cluster/topics/write-turns.ts";
 import { createPassThroughCodec } from "../consumer/dead-letters/letter-topic.ts";
 import { memoize } from "../lib/memoize.ts";
 import type { Producer } from "../producer/types.ts";
@@ -11,7 +13,7 @@ import { internalsOf } from "./internals.ts";
 
 const keyFeature = { name: "restoring a key", alternative: "the message is replayed without it" };
 
-/** Connects one `replayDeadLetters` call through the client's producers. It sends one message at a time. */
+/** Connects one `replayDeadLetters` call through the client's producers. */
 export function createReplayConnection(danube: Danube): ReplayConnection & { close(): Promise<unknown> } {
   const { currentScope, options: defaults, warn } = internalsOf(danube);
   const { cluster, closing } = currentScope();
@@ -19,6 +21,7 @@ export function createReplayConnection(danube: Danube): ReplayConnection & { clo
   const producers: Producer<Uint8Array>[] = [];
   /** The topics and partitions whose stored messages this client may not read. */
   const unreadable = new Set<string>();
+  const inTurn = writeTurnsOf(cluster);
   let currentPartition = 0;
 
   const producerFor = memoize(async (topic: string, schemaId: bigint | undefined, version: number | undefined) => {
@@ -44,10 +47,12 @@ export function createReplayConnection(danube: Danube): ReplayConnection & { clo
         queryOwner(cluster, keyFeature, name, signal, (query) => readOriginalKey(query, original)),
       ).catch((error) => (isUnavailableFeature(error) ? void unreadable.add(name) : Promise.reject(error)));
     },
-    async send({ topic, partition = 0, id, key, bytes, attributes, schema }) {
+    async send({ topic, partition, id, key, bytes, attributes, schema }) {
       const { send } = await producerFor(topic, schema?.schemaId, schema?.version);
-      currentPartition = partition;
-      return send(bytes, { key, attributes, deduplicationId: id, controlAttributes: "keep" });
+      return inTurn(brokerTopicName(topic, partition), () => {
+        currentPartition = partition ?? 0;
+        return send(bytes, { key, attributes, deduplicationId: id, controlAttributes: "keep" });
+      });
     },
     schemas: danube.schemas,
     warnOfSchema: (message) => warn("SCHEMA_IGNORED", message),

@@ -41,11 +41,14 @@ export class ProducerPool<P> {
         throw error;
       }
       if (this.#entries.get(key) === entry) {
-        void this.#evict(key, entry);
+        this.#entries.delete(key);
       }
       return await this.use(key, create, signal, send);
     } finally {
-      entry.refCount--;
+      // A stale producer stays open for the callers that have yet to send with it, so that they retry too.
+      if (--entry.refCount === 0 && this.#entries.get(key) !== entry) {
+        void closeEntry(entry);
+      }
       this.#closeIdle();
     }
   }
@@ -63,9 +66,9 @@ export class ProducerPool<P> {
     return entry;
   }
 
-  #evict(key: string, { producer }: Entry<P>): Promise<void> {
+  #evict(key: string, entry: Entry<P>): Promise<void> {
     this.#entries.delete(key);
-    return producer.then(({ close }) => close()).catch(() => {});
+    return closeEntry(entry);
   }
 
   #closeIdle(): void {
@@ -78,4 +81,8 @@ export class ProducerPool<P> {
       }
     }
   }
+}
+
+function closeEntry<P>({ producer }: Entry<P>): Promise<void> {
+  return producer.then(({ close }) => close()).catch(() => {});
 }

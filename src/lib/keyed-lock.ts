@@ -3,7 +3,7 @@ import { unlessAborted } from "./abort.ts";
 /**
  * Runs calls with the same key sequentially. If `signal` aborts while a call waits, its `operation` starts immediately.
  */
-export type KeyedLock = <T>(key: string, signal: AbortSignal, operation: () => Promise<T>) => Promise<T>;
+export type KeyedLock = <T>(key: string, signal: AbortSignal | undefined, operation: () => Promise<T>) => Promise<T>;
 
 export function createKeyedLock(): KeyedLock {
   const tails = new Map<string, Promise<void>>();

@@ -2,13 +2,12 @@ import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
 import { closedError, type DanubeError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import { now } from "../../lib/time.ts";
-import type { Producers } from "../../producer/create-producer.ts";
 import type { Delivery, DeliverySource } from "../delivery.ts";
 import type { FailurePolicies } from "../failure-policies.ts";
 import type { Message } from "../message.ts";
 import type { ResolvedSubscribeOptions } from "../options.ts";
 import { deadLetterTopicOfIntent, deadLetterTopicOfPolicy } from "./letter-topic.ts";
-import { createTopicPublisher, type TopicPublisher } from "./topic-publisher.ts";
+import { createTopicPublisher, type PublishingClient, type TopicPublisher } from "./topic-publisher.ts";
 
 /** Sends a subscription's failed messages to its `deadLetter` option, or else to the topic of its failure policy. */
 export interface DeadLetterPublisher<T> {
@@ -37,7 +36,7 @@ const rejectionCodes: readonly DanubeError["code"][] = [
 
 /** A class, because applications may have thousands of subscriptions whose messages never fail. */
 export class DeadLetters<T> implements DeadLetterPublisher<T> {
-  readonly #client: { readonly producers: Producers };
+  readonly #client: PublishingClient;
   readonly #events: EventLog;
   readonly #options: ResolvedSubscribeOptions;
   readonly #policies: FailurePolicies;
@@ -47,7 +46,7 @@ export class DeadLetters<T> implements DeadLetterPublisher<T> {
   #isClosed = false;
 
   constructor(
-    client: { readonly producers: Producers },
+    client: PublishingClient,
     events: EventLog,
     options: ResolvedSubscribeOptions,
     policies: FailurePolicies,

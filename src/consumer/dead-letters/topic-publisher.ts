@@ -1,3 +1,6 @@
+import type { Cluster } from "../../cluster/cluster.ts";
+import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
+import { writeTurnsOf } from "../../cluster/topics/write-turns.ts";
 import { closedError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import { LazyAbortController } from "../../lib/abort.ts";
@@ -5,6 +8,7 @@ import { delay } from "../../lib/timers.ts";
 import { briefErrorText } from "../../lib/user-callbacks.ts";
 import type { Producers } from "../../producer/create-producer.ts";
 import type { ProducerOptions } from "../../producer/options.ts";
+import { defaultRoute } from "../../producer/routing.ts";
 import type { Producer } from "../../producer/types.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { type Delivery, publicId } from "../delivery.ts";
@@ -25,11 +29,17 @@ export interface TopicPublisher {
   close(): Promise<void>;
 }
 
+/** The parts of a client that dead letters need. */
+export interface PublishingClient {
+  readonly cluster: Cluster;
+  readonly producers: Producers;
+}
+
 const producerName = `danube-js-${deadLetterSubscription}`;
 const reportIntervalMs = 60_000;
 
 export function createTopicPublisher(
-  client: { readonly producers: Producers },
+  client: PublishingClient,
   events: EventLog,
   { topic: sourceTopic, subscription, deadLetter, temporary }: ResolvedSubscribeOptions,
   topic: string,
@@ -37,6 +47,9 @@ export function createTopicPublisher(
   const isOfPolicy = deadLetter === undefined;
   const producers = new ProducerPool<Uint8Array>(["TOPIC_CONFLICT"]);
   const closing = new LazyAbortController();
+  const inTurn = writeTurnsOf(client.cluster);
+  const selectPartition = defaultRoute();
+  let currentPartition = 0;
   let total = 0;
   let reportedCount = 1;
   let latestReason = "";
@@ -49,7 +62,7 @@ export function createTopicPublisher(
     const schema = createPassThroughCodec(message.schemaId, message.schemaVersion);
     const create = (settings?: Pick<ProducerOptions, "dispatch" | "subscriptions">) =>
       client.producers.create(
-        { topic, name: producerName, schema, ...settings, order: "none", signal },
+        { topic, name: producerName, schema, ...settings, route: () => currentPartition, signal },
         { purpose: "dead letters" },
       );
     const subscriptions = [retainingSubscription(isOfPolicy || hasIntentSuffix(topic))];
@@ -70,6 +83,21 @@ export function createTopicPublisher(
     return producer;
   }
 
+  /** Selects the partition in advance, because the message has to wait for that partition's turn. */
+  function sendInTurn(
+    { send, partitions }: Producer<Uint8Array>,
+    { payload, routingKey: key }: DeliveredMessage,
+    attributes: Record<string, string>,
+    signal: AbortSignal,
+  ): Promise<unknown> {
+    const partition = partitions > 0 ? selectPartition({ key, attributes }, partitions) : undefined;
+    const sendNow = () => {
+      currentPartition = partition ?? 0;
+      return send(payload, { attributes, controlAttributes: "keep", key, signal });
+    };
+    return inTurn(brokerTopicName(topic, partition), sendNow, signal);
+  }
+
   function reportCount(): void {
     cancelReportTimer?.();
     cancelReportTimer = total > reportedCount && !closing.isEnded ? delay(reportCount, reportIntervalMs) : undefined;
@@ -86,8 +114,8 @@ export function createTopicPublisher(
       const { message } = delivery;
       const create = () => closing.withSignal((closeSignal) => createProducer(message, closeSignal));
       // One producer per schema version, so that each dead letter keeps the schema ID and version of its payload.
-      await producers.use(`${message.schemaId} ${message.schemaVersion}`, create, signal, ({ send }) =>
-        send(message.payload, { attributes, controlAttributes: "keep", key: message.routingKey, signal }),
+      await producers.use(`${message.schemaId} ${message.schemaVersion}`, create, signal, (producer) =>
+        sendInTurn(producer, message, attributes, signal),
       );
       latestReason = briefErrorText(error);
       cancelReportTimer ??= delay(reportCount, reportIntervalMs);
