@@ -17,7 +17,7 @@ async function start(sim: Simulation, ...deniedCalls: Rpc[]) {
   const { cluster, danube } = fixture;
   await cluster.createTopic(topic);
   for (const rpc of deniedCalls) {
-    cluster.fault({ rpc, error: denied });
+    cluster.fault({ rpc, ...denied });
   }
 
   async function createProducer(options: Partial<ProducerOptions> = {}) {
