@@ -43,6 +43,24 @@ export const moveCases: Case[] = [
     },
   },
   {
+    name: "a producer loads an unread exclusive subscription on the new owner, and it stays exclusive",
+    needsAdmin: true,
+    async run(context) {
+      const { subscribe, sendAll } = await reliableTopic(context, "loaded");
+      const topic = context.topic("loaded");
+      await (await subscribe("exclusive")).close();
+      // More than a broker's cache holds.
+      const texts = numberedTexts(1_100);
+      await sendAll(texts.slice(0, 10));
+      await move(context, topic);
+      await sendAll(texts.slice(10));
+      // The subscription keeps the type with which it was loaded.
+      const join = (name: string) => context.connect().subscribe({ topic, subscription: context.subscription(), name });
+      equal(textsOf(await take(await join("first"), texts.length)), texts);
+      equal(await join("second").catch(({ code }) => code), "EXCLUSIVE_CONSUMER");
+    },
+  },
+  {
     name: "a consumer reattaches each time its topic moves to another broker",
     needsAdmin: true,
     async run(context) {
