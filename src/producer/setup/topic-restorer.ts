@@ -1,4 +1,4 @@
-import { withoutPartition } from "../../cluster/names/topic-name.ts";
+import { partitionName, withoutPartition } from "../../cluster/names/topic-name.ts";
 import { findLayout } from "../../cluster/operations/find-layout.ts";
 import { brokerTopicNames, listNames, partitionCount } from "../../cluster/topics/partition-layout.ts";
 import type { ClientContext } from "../../context.ts";
@@ -16,6 +16,8 @@ import { topicSpecOf } from "./topic-spec.ts";
 
 /** How long a missing topic must stay unchanged. Brokers delete partitions one by one, and unload them afterwards. */
 const quietMs = 1_000;
+/** The same during a slow deletion. A busy cluster takes seconds for each partition. */
+const maxQuietMs = 8_000;
 const pollMs = 250;
 
 /** How a producer was set up. */
@@ -100,10 +102,11 @@ class TopicRestorer implements Restorer {
       const listed = await listNames(cluster, topic, signal);
       const names = listed.filter((name) => name === topic || withoutPartition(name) === topic).sort();
       if (names.join() !== absence.names?.join()) {
+        absence.stepMs = absence.names ? now() - absence.changedAt : 0;
         absence.names = names;
         absence.changedAt = now();
       }
-      if (now() - absence.changedAt >= quietMs) {
+      if (now() - absence.changedAt >= quietMsOf(topic, names, absence.stepMs)) {
         return;
       }
       await sleep(pollMs, signal);
@@ -130,4 +133,12 @@ class TopicRestorer implements Restorer {
   #subscriptions(): readonly string[] {
     return this.#origin.options.subscriptions?.map(({ name }) => name) ?? [];
   }
+}
+
+/** Brokers delete the partitions in order, and remove each from the list before they delete its other metadata. */
+function quietMsOf(topic: string, names: readonly string[], stepMs = 0): number {
+  if (names.length === 0) {
+    return Math.min(maxQuietMs, Math.max(quietMs, 2 * stepMs));
+  }
+  return names.includes(topic) || names.includes(partitionName(topic, 0)) ? quietMs : maxQuietMs;
 }

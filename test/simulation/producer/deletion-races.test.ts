@@ -76,3 +76,20 @@ scenario.slow("a producer with an intent completes the topic whose first partiti
   expect((await admin.topics.describe(topic)).partitions).toHaveLength(3);
   expect(await texts(await danube.subscribe(billing), 1)).toEqual(["a"]);
 });
+
+scenario("a slow deletion is not taken for finished", async (sim) => {
+  const { cluster, danube, admin } = await setUp(sim, { brokers: 3 });
+  const { send } = await danube.createProducer({ ...options, route: () => 0 });
+  await sim.sleep(15_000);
+  await admin.topics.delete(topic);
+  await sim.sleep(100);
+  // Stands for a partition that the deletion has yet to reach.
+  await cluster.createTopic(`${topic}-part-2`);
+  const sending = send("a");
+  await sim.sleep(3_000);
+  await admin.topics.delete(topic);
+  await sim.sleep(3_000);
+  expect(cluster.topics()).toEqual([]);
+  await sending;
+  expect(await texts(await danube.subscribe(billing), 1)).toEqual(["a"]);
+});
