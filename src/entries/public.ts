@@ -50,6 +50,7 @@ export type {
   RetryingEvent,
   StandbyEvent,
   Stall,
+  StallCause,
   StallCode,
   WarningEvent,
 } from "../events.ts";

@@ -31,7 +31,7 @@ export interface ConditionSource {
    * again.
    */
   sample?(): boolean;
-  /** Returns the current conditions, with at most one stall per code and topic. Has no side effects. */
+  /** Returns the current conditions, with at most one stall per code and topic or partition. Has no side effects. */
   conditions(stuckAfterMs?: number): Condition[];
 }
 
@@ -135,6 +135,6 @@ function isStall(condition: Condition): condition is StallReport {
   return condition.code !== undefined;
 }
 
-function keyOf({ code, topic }: Stall): string {
-  return `${code} ${topic}`;
+function keyOf({ code, topic, partition, causes }: Stall): string {
+  return `${code} ${topic} ${partition} ${causes}`;
 }

@@ -10,6 +10,8 @@ import { timeLimit } from "../../lib/timeout.ts";
 import { errorText } from "../../lib/user-callbacks.ts";
 import type { SubscribeOptions } from "../options.ts";
 import type { Explanation, SubscriptionStatus } from "../subscription.ts";
+import { describeCauses } from "./stall-advice.ts";
+import { suspectsOf } from "./stall-causes.ts";
 
 const queryTimeoutMs = 3_000;
 const feature: FeatureRequirement = {
@@ -51,7 +53,9 @@ export async function explain(
     status.partitions.map(async (partition) => ({ ...partition, broker: await diagnose(partition.topic) })),
   );
   limit.end();
-  const brokerAdvice = partitions.flatMap(({ topic, broker }) => (broker ? [formatAdvice(topic, broker)] : []));
+  const brokerAdvice = partitions.flatMap(({ topic, broker }) =>
+    broker ? [formatAdvice(topic, subscription, broker)] : [],
+  );
   return { reasons: [...reasons, ...brokerAdvice], partitions };
 }
 
@@ -71,14 +75,15 @@ export async function tryDiagnose(
 }
 
 /** Translates a broker's diagnosis into advice for users of this client. */
-export function formatAdvice(topic: string, { status, backlog, consumers, open, diagnosis }: BrokerDiagnosis): string {
+export function formatAdvice(topic: string, subscription: string, broker: BrokerDiagnosis): string {
+  const { status, backlog, consumers, open, diagnosis } = broker;
   const advice: Record<string, string> = {
     subscription_not_found:
       "has no such subscription, so no messages are retained for it; check the name or start a consumer",
     unknown: `could not be diagnosed. ${diagnosis}`,
     caught_up: "has no backlog; if messages are missing, check that producers publish to this topic",
     no_active_consumers: `has a backlog of ${backlog} and no active consumer; start a consumer`,
-    backlogged_or_stalled: `has a backlog of ${backlog}, ${open} unacknowledged message(s), and ${consumers} consumer(s). If this persists, either a consumer is not acknowledging (call its explain() for details), a message that failed too often is blocking the subscription (raise "maxRedeliveryCount" in its failure policy), or the broker has stalled (see "Find a stall" in docs/recovery.md)`,
+    backlogged_or_stalled: `has a backlog of ${backlog}, ${open} unacknowledged message(s), and ${consumers} consumer(s). If its consumers are idle, ${describeCauses(suspectsOf(broker), topic, subscription, undefined)}`,
   };
   return `${topic} ${advice[status] ?? `has status ${status}: ${diagnosis}`}`;
 }

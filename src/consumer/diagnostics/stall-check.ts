@@ -1,0 +1,229 @@
+import type { StallReport } from "../../cluster/health/stall-monitor.ts";
+import type { BrokerDiagnosis } from "../../cluster/operations/topic-admin.ts";
+import type { StallCause } from "../../events.ts";
+import { now } from "../../lib/time.ts";
+import type { CursorCalls } from "../../provisioning/cursors/cursor-calls.ts";
+import type { DeliveredMessage } from "../../wire/delivered-message.ts";
+import { offsetOf } from "../delivery.ts";
+import type { SessionView, StallAccess } from "../partition/interfaces.ts";
+import { ReceivedOffsets } from "./received-offsets.ts";
+import { describeCauses } from "./stall-advice.ts";
+import { cursorOf, findCauses, hasBacklog, isDispatcherBlocked, isReplicaFrozen, type Sample } from "./stall-causes.ts";
+
+/** How long a consumer waits for a message before the first query. With the confirmation, a report takes 20 s. */
+const firstQueryMs = 15_000;
+const confirmationMs = 5_000;
+/** The time between two queries that find no stall. It doubles while no message arrives. */
+const minIntervalMs = 60_000;
+const maxIntervalMs = 300_000;
+const stalledIntervalMs = 10_000;
+/** How long a frozen replica needs to fill the window again after its messages have timed out. */
+const refillMs = 2_000;
+/** How long a redelivery counts as a sign of a frozen replica, and how long its report outlasts a message. */
+const frozenEvidenceMs = 15_000;
+/** The minimum time between two checks of a client, apart from those that confirm a finding. */
+const clientSpacingMs = 250;
+
+/**
+ * Reports a partition whose broker has a backlog, but delivers nothing to a consumer that waits for messages. That looks
+ * like an idle topic, so the check asks the broker, and stays silent without `ManageTopic`.
+ */
+export class StallCheck {
+  readonly #session: SessionView;
+  readonly #access: StallAccess;
+  #received = new ReceivedOffsets(-1);
+  /** Changes whenever a message or a new stream outdates the queries in flight. */
+  #round = 0;
+  #waitingSince = now();
+  #dueAt = now() + firstQueryMs;
+  /** The earliest time for the query after a message. It keeps the queries of a quiet topic rare. */
+  #restUntil = 0;
+  #intervalMs = minIntervalMs;
+  /** The time that the client has reserved for this partition's next check. */
+  #turnAt: number | undefined;
+  #isChecking = false;
+  #isConfirming = false;
+  #sample: Sample | undefined;
+  /** The sample from the wait that a redelivery has ended. */
+  #beforeRedelivery: { sample: Sample; expiresAt: number } | undefined;
+  #stall: { report: StallReport; expiresAt: number } | undefined;
+
+  constructor(session: SessionView, access: StallAccess) {
+    this.#session = session;
+    this.#access = access;
+  }
+
+  get report(): StallReport | undefined {
+    return this.#stall && now() < this.#stall.expiresAt ? this.#stall.report : undefined;
+  }
+
+  /** Called for a new stream, on which the broker repeats the unacknowledged messages. */
+  onRestart(isSameConsumer: boolean): void {
+    this.#received = new ReceivedOffsets(isSameConsumer ? this.#received.highestNew : -1);
+    this.#stall = undefined;
+    this.#beforeRedelivery = undefined;
+    this.#restUntil = 0;
+    this.#startWaiting();
+  }
+
+  onMessage(message: DeliveredMessage): void {
+    this.#received.add(message);
+    if (message.deliveryCount > 1) {
+      this.#restUntil = 0;
+      if (this.#sample && this.#session.options.type === "shared") {
+        this.#beforeRedelivery = { sample: this.#sample, expiresAt: now() + frozenEvidenceMs };
+      }
+    }
+    if (this.#stall) {
+      // The timeouts of a frozen replica let a few messages through.
+      const graceMs = this.#stall.report.causes?.[0] === "frozen-replica" ? frozenEvidenceMs : 0;
+      this.#stall.expiresAt = Math.min(this.#stall.expiresAt, now() + graceMs);
+    }
+    this.#startWaiting();
+  }
+
+  tick(): void {
+    if (this.#isChecking || now() < this.#dueAt || this.#access.shared.isRefused || !this.#isWaiting()) {
+      return;
+    }
+    if (this.#isConfirming || this.#takeTurn()) {
+      this.#isChecking = true;
+      const round = this.#round;
+      const startedAt = now();
+      void this.#session.closing
+        .withSignal((signal) => this.#check(round, signal))
+        // RECEIVE_STALLED reports a broker that does not respond.
+        .catch(() => false)
+        .then((needsConfirmation) => {
+          this.#isChecking = false;
+          if (round === this.#round) {
+            this.#schedule(startedAt, needsConfirmation);
+          }
+        });
+    }
+  }
+
+  #startWaiting(): void {
+    const time = now();
+    if (this.#beforeRedelivery && time >= this.#beforeRedelivery.expiresAt) {
+      this.#beforeRedelivery = undefined;
+    }
+    this.#round++;
+    this.#sample = undefined;
+    this.#isConfirming = false;
+    this.#waitingSince = time;
+    this.#intervalMs = minIntervalMs;
+    this.#dueAt = this.#beforeRedelivery ? time + refillMs : Math.max(time + firstQueryMs, this.#restUntil);
+  }
+
+  #schedule(startedAt: number, needsConfirmation: boolean): void {
+    this.#isConfirming = needsConfirmation;
+    if (needsConfirmation || this.report) {
+      this.#dueAt = startedAt + (needsConfirmation ? confirmationMs : stalledIntervalMs);
+      return;
+    }
+    this.#restUntil = startedAt + minIntervalMs;
+    this.#dueAt = startedAt + this.#intervalMs;
+    this.#intervalMs = Math.min(maxIntervalMs, 2 * this.#intervalMs);
+  }
+
+  /** On a slow link, a message may be on its way. The health checks are then slow too, which counts as an outage. */
+  #isWaiting(): boolean {
+    const { stream, dispatch, messages, isStandby } = this.#session;
+    const isOpen = stream !== undefined && !stream.result && !stream.pause && !isStandby;
+    return (
+      isOpen &&
+      dispatch !== "non-reliable" &&
+      this.#access.isReading() &&
+      !this.#session.outage() &&
+      (messages?.ledger.currentDeliveries() ?? []).every(({ isParked }) => isParked)
+    );
+  }
+
+  /** Partitions are served in the order in which they became due, however many there are. */
+  #takeTurn(): boolean {
+    const { turns } = this.#access;
+    if (this.#turnAt === undefined) {
+      this.#turnAt = Math.max(now(), turns.nextAt);
+      turns.nextAt = this.#turnAt + clientSpacingMs;
+    }
+    const isDue = now() >= this.#turnAt;
+    this.#turnAt = isDue ? undefined : this.#turnAt;
+    return isDue;
+  }
+
+  /** Resolves with whether the sample needs a second one soon. Rejects if a call fails. */
+  async #check(round: number, signal: AbortSignal): Promise<boolean> {
+    const { type, subscription } = this.#session.options;
+    const calls = this.#access.calls(signal);
+    const earlier = this.#sample;
+    const endBefore = earlier && (await readEnd(calls));
+    if (earlier && endBefore === earlier.end && isDispatcherBlocked(earlier) && (this.report || !hasBacklog(earlier))) {
+      // Each query would stay in the dispatcher's queue, and a full queue blocks Subscribe. Only a send releases it.
+      return false;
+    }
+    const diagnosis = await calls.diagnose(subscription);
+    this.#access.shared.isRefused ||= !diagnosis;
+    const sample = diagnosis?.backlog ? { ...diagnosis, end: await readEnd(calls) } : undefined;
+    const later = sample && { ...sample, end: endBefore ?? sample.end };
+    const causes = later ? await this.#findCauses(earlier, later, signal) : [];
+    if (round !== this.#round || !this.#isWaiting()) {
+      return false;
+    }
+    this.#sample = sample;
+    this.#stall = later && causes.length > 0 ? this.#createStall(causes, later) : undefined;
+    if (!sample || !hasBacklog(sample) || causes.length > 0 || this.#isConfirming) {
+      return false;
+    }
+    const isEmpty = sample.open === 0;
+    if (type === "key-shared" && isEmpty && !isDispatcherBlocked(sample)) {
+      // See idle-key-shared.ts, whose next attempt may come only after the confirmation.
+      this.#session.renew();
+    }
+    return !earlier || isEmpty;
+  }
+
+  async #findCauses(earlier: Sample | undefined, later: Sample, signal: AbortSignal): Promise<StallCause[]> {
+    const { options, messages } = this.#session;
+    const readWindow = () => this.#access.readWindow(signal);
+    const before = this.#frozenBaseline(earlier);
+    if (before && (await isReplicaFrozen(before, later, readWindow))) {
+      return ["frozen-replica"];
+    }
+    if (!earlier) {
+      return [];
+    }
+    return findCauses({
+      type: options.type,
+      earlier,
+      later,
+      received: this.#received,
+      parked: (messages?.ledger.currentDeliveries() ?? []).map(({ message }) => offsetOf(message)),
+      waitedMs: now() - this.#waitingSince,
+      readPolicy: async () => options.policies?.read(options.topicName, 0, signal),
+      readWindow,
+    });
+  }
+
+  /** A frozen replica stays reported for as long as it is connected and holds the window. */
+  #frozenBaseline(earlier: Sample | undefined): BrokerDiagnosis | undefined {
+    if (this.#beforeRedelivery && now() < this.#beforeRedelivery.expiresAt) {
+      return this.#beforeRedelivery.sample;
+    }
+    return this.report?.causes?.[0] === "frozen-replica" ? earlier : undefined;
+  }
+
+  #createStall(causes: StallCause[], sample: Sample): { report: StallReport; expiresAt: number } {
+    const { topic, partition, topicName, subscription } = this.#session.options;
+    const problem = `subscription ${subscription} on ${topicName} has a backlog of ${sample.backlog}, but the broker delivers nothing`;
+    const message = `${problem}; ${describeCauses(causes, topicName, subscription, cursorOf(sample, this.#received))}`;
+    const place = { topic, subscription, ...(partition !== undefined && { partition }) };
+    // A restart of the process would not help, and neither would less traffic.
+    const report: StallReport = { code: "SUBSCRIPTION_STALLED", level: "degraded", ...place, causes, message };
+    return { report, expiresAt: Number.POSITIVE_INFINITY };
+  }
+}
+
+async function readEnd(calls: CursorCalls): Promise<number> {
+  return (await calls.range())?.end ?? 0;
+}
