@@ -40,6 +40,7 @@ const invariants: readonly (readonly [Invariant, when.Precondition])[] = [
   [reports.sendStallsAreReported, reports.hasWaitingSends],
   [reports.consumerStallsAreReported, when.hasCutOffConsumer],
   [reports.bugStallsAreReported, reports.hasDetectableStall],
+  [reports.hiddenLogsAreReported, reports.hasHiddenLog],
   [reports.lossesAreNotOverstated, when.hasServices],
   [reports.lossesAreReported, when.hasReliableLosses],
   [growth.growthIsReported, when.hasGrown],

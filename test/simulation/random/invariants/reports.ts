@@ -1,5 +1,6 @@
 import { epochMs } from "../../harness/clock.ts";
-import { isAcknowledged, type ProcessRecord, type Send } from "../history.ts";
+import type { Warning } from "../../harness/process.ts";
+import { isAcknowledged, type ProcessRecord, type Send, type StallRecord } from "../history.ts";
 import { sampleMs } from "../monitor.ts";
 import { type Analysis, pausedMs, type ServiceHistory, seconds, type Violation } from "./analysis.ts";
 import { completedAt } from "./delivery.ts";
@@ -91,6 +92,33 @@ export function* bugStallsAreReported(analysis: Analysis): Iterable<Violation> {
     if (witnesses.length > 0 && !isReported) {
       const message = `${bug} has stalled ${subscription} on ${topic} since ${seconds(from)}`;
       yield { kind: "bug stall not reported", subscription, message };
+    }
+  }
+}
+
+/** Long enough to reconnect, and for two queries of a consumer that was idle before. */
+const hiddenLogReportMs = 100_000;
+
+function lastingHiddenLogs({ history }: Analysis): StallRecord[] {
+  return history.bugStalls.filter(
+    ({ bug, from, to }) =>
+      bug === "restart-hides-moved-log" && to + sampleMs >= history.endedAt && to - from >= hiddenLogReportMs,
+  );
+}
+
+export function hasHiddenLog(analysis: Analysis): boolean {
+  return analysis.services.length > 0 && lastingHiddenLogs(analysis).length > 0;
+}
+
+/** A service reports a backlog that a restart has hidden for good. */
+export function* hiddenLogsAreReported(analysis: Analysis): Iterable<Violation> {
+  for (const { topic, subscription, from } of lastingHiddenLogs(analysis)) {
+    const service = analysis.services.find((entry) => entry.subscription === subscription);
+    const isReport = ({ code, message, at }: Warning) =>
+      code === "SUBSCRIPTION_STALLED" && at >= from && message.includes(`unload ${topic}"`);
+    if (service && !service.processes.flatMap(warningsOf).some(isReport)) {
+      const message = `${subscription} on ${topic} has been stalled since ${seconds(from)}`;
+      yield { kind: "hidden log not reported", subscription, message };
     }
   }
 }
