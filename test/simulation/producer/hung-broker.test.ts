@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { ownerOf, setUp } from "../fixture.ts";
+import { denied, ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -147,6 +147,8 @@ scenario.each([{ createTimeoutMs: 100 }, { subscriptions: [{ name: "billing" }] 
   "a marked cache entry keeps the failover hold: %j",
   async (sim, options) => {
     const { cluster, app } = await setUp(sim, clusterOptions);
+    // With the list, the producer would not have to wait for consumers.
+    cluster.fault({ rpc: "ListSubscriptions", ...denied });
     const cache = app.modules.cacheIn(createStore());
     const first = await app.connect({ cache }).createProducer({ topic, ...options, createTimeoutMs: 10_000 });
     const owner = ownerOf(cluster, topic);
