@@ -293,6 +293,28 @@ const pauseCases: Case[] = [
       equal([diagnosis?.consumers, diagnosis?.open], [1, 3]);
     },
   },
+  {
+    name: "ExplainConsumerStall counts an exhausted message as in flight, until a higher limit revives it",
+    needsAdmin: true,
+    async run(context) {
+      const { topic, join, sendAll } = await setUp(context);
+      const { subscriptions } = context.admin();
+      await subscriptions.setFailurePolicy(topic, "s", { maxRedeliveryCount: 0 });
+      const consumer = await join();
+      const first = consumer.receive();
+      await first.accepted;
+      await sendAll("0");
+      await consumer.nack((await first.count(1))[0] as StreamMessage);
+      await sendAll("1");
+      const second = consumer.receive();
+      await second.accepted;
+      await sleep(700);
+      const [diagnosis] = await subscriptions.explain(topic, "s");
+      equal([diagnosis?.backlog, diagnosis?.open, second.texts()], [2, 1, []]);
+      await subscriptions.setFailurePolicy(topic, "s", { maxRedeliveryCount: 1 });
+      equal(await deliveriesOf(second, 2), ["0 #2", "1 #1"]);
+    },
+  },
 ];
 
 const leaseCases: Case[] = [
