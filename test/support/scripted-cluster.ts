@@ -61,7 +61,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     failovers: new Map(),
     currentRegistries: new Set(),
     refusedAdminCalls: new Map(),
-    outages: { trackOperation: () => () => {}, probe() {}, close() {} },
+    outages: { trackOperation: () => () => {}, probe() {}, isDown: () => false, close() {} },
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),
     queryLayout: async () => ({ kind: "none" }),

@@ -41,7 +41,7 @@ function createWriteTurns(): WriteTurns {
     lines.set(name, line);
     line.size++;
     try {
-      return await lock(name, signal, () => (signal?.aborted ? send() : takeTurn(name, line, queuedAt, send)));
+      return await lock(name, signal, () => takeTurn(name, line, queuedAt, send));
     } finally {
       if (--line.size === 0) {
         lines.delete(name);

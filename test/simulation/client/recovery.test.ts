@@ -270,6 +270,16 @@ describe("no broker responds", () => {
     await creation;
   });
 
+  scenario("a subscription reports one stall, even if its own broker returns last", async (sim) => {
+    const { cluster, app } = await startConsumer(sim, { failoverMs: 60_000 });
+    const owner = ownerOf(cluster, topic);
+    await Promise.all(all.map(cluster.kill));
+    await sim.until(() => app.warnings("RECEIVE_STALLED").length > 0, 12_000);
+    await Promise.all(all.filter((broker) => broker !== owner).map(cluster.restart));
+    await sim.sleep(15_000);
+    expect(app.warnings()).toMatchObject([{ code: "RECEIVE_STALLED" }]);
+  });
+
   scenario.slow("a subscription waits for longer than any timeout", async (sim) => {
     const { cluster, expectDeliveryWithin } = await startConsumer(sim);
     await Promise.all(all.map(cluster.kill));

@@ -76,10 +76,13 @@ scenario("NO_BROKER_ANSWERS: follows the stall when the broker of an idle consum
   await cluster.createTopic(topic);
   const subscription = await danube.subscribe({ topic, subscription: "s" });
   await cluster.close();
-  expect(await sim.until(() => app.warnings("NO_BROKER_ANSWERS").length > 0, 62_000)).toBeGreaterThanOrEqual(60_000);
+  const stalledAfterMs = await sim.until(() => app.warnings().length > 0, 12_000);
+  expect(stalledAfterMs).toBeGreaterThanOrEqual(10_000);
+  const laterMs = await sim.until(() => app.warnings().length > 1, 52_000);
+  expect(stalledAfterMs + laterMs).toBeGreaterThanOrEqual(60_000);
   expect(app.warnings()).toMatchObject([
     { code: "RECEIVE_STALLED" },
-    { message: expect.stringMatching(/ECONNREFUSED.*; retrying$/) },
+    { code: "NO_BROKER_ANSWERS", message: expect.stringMatching(/ECONNREFUSED.*; retrying$/) },
   ]);
   expect(subscription.status().ready).toBe(false);
 });
