@@ -3,7 +3,7 @@ import type { DanubeError } from "../../../src/entries/main.ts";
 import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { numberedTexts } from "../../support/collect.ts";
 import { trackPromise } from "../../support/outcomes.ts";
-import { failoverMs, ownerOf, setUp } from "../fixture.ts";
+import { denied, failoverMs, ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 import { startProxy } from "./proxy.ts";
@@ -88,6 +88,8 @@ const brokerFailures: [string, (cluster: SimulatedCluster, broker: number) => un
 describe.each(brokerFailures)("a broker in a cluster %s", (_, fail) => {
   scenario.slow("an in-flight send is acknowledged after the failover and the hold", async (sim) => {
     const { cluster, owner, send, stored } = await startProducer(sim);
+    // With the list, the producer would not have to wait for consumers.
+    cluster.fault({ rpc: "ListSubscriptions", ...denied });
     const sending = timeOf(sim, send("after"));
     await fail(cluster, owner);
     expect(await sending).toBeGreaterThan(failoverMs + holdMs);

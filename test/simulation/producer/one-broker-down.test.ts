@@ -1,7 +1,7 @@
 import { lastValueFrom } from "rxjs";
 import { describe, expect } from "vitest";
 import type { Danube, DanubeError, ProducerOptions } from "../../../src/entries/main.ts";
-import { failoverMs, ownerOf, setUp } from "../fixture.ts";
+import { denied, failoverMs, ownerOf, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -176,6 +176,8 @@ scenario.slow("a function waits if the broker of its only partition is down", as
 
 scenario.slow("a postponed partition holds its first message until the consumers are back", async (sim) => {
   const { cluster, app, danube } = await start(sim);
+  // With the list, the producer would not have to wait for consumers.
+  cluster.fault({ rpc: "ListSubscriptions", ...denied });
   await cluster.kill(1);
   await app.modules.lazyProducer(danube, options).send("order", { key: "1", timeoutMs: 60_000 });
   const found = app.events.findLast((event) => event.type === "owner-found" && event.topic === partitionName(1));
