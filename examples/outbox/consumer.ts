@@ -7,6 +7,7 @@ import { brokers, type Order, orders, receipts, subscription, token } from "./co
 import { checkDatabase, isDatabaseDown, saveInvoice } from "./database.ts";
 import { logEvent, respondToProbe, runService, waitForDatabase } from "./lifecycle.ts";
 import { readEachPartition } from "./loops.ts";
+import { unloadStalledPartitions } from "./stalls.ts";
 
 const { PORT = 8081, CONSUMER_NAME: name } = process.env;
 const danube = connect({ brokers, token, sendTimeoutMs: 10_000, onEvent: logEvent });
@@ -26,6 +27,7 @@ void runService(danube, async (stopping) => {
   // Until then, this replica is not ready, and takes no orders from those that work.
   await waitForDatabase(checkDatabase, stopping);
   void receiptProducer.ready();
+  void unloadStalledPartitions(danube, stopping);
   const options = { ...orders.consumers[subscription], name, deadLetter, signal: stopping };
   await readEachPartition(danube, orders.producer.partitions, options, (consumer, partition) => {
     console.log(`waiting for orders on partition ${partition}`);

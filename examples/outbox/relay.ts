@@ -13,15 +13,21 @@ import { orders, receipts, schema } from "./config.ts";
 import { logError } from "./lifecycle.ts";
 import { readEachPartition, repeat } from "./loops.ts";
 import { markConfirmed, markFailed, takeDue } from "./outbox.ts";
+import { unloadStalledPartitions } from "./stalls.ts";
 
 /** The maximum number of orders that are sent and unconfirmed. */
 const window = 100;
 const resendAfterMs = 10_000;
 /** Must be longer than your handler usually needs for one order. */
 const silentAfterMs = 20_000;
+/** One key in this many makes way for a random one. Otherwise, a partition that has failed would never be used again. */
+const keyRenewalInterval = 10;
+/** The key of a slower receipt is always kept, or orders would pile up on the slowest partition. */
+const quickReceiptMs = 2_000;
 
 /** The keys of the latest receipts. They lead through partitions that work, so the next orders reuse them. */
 let goodKeys: string[] = [];
+let quickReceipts = 0;
 let lastReceiptAt = 0;
 /** An unconfirmed order that was sent before this time, by the database's clock, counts as lost. */
 let lostBefore = 0;
@@ -35,6 +41,7 @@ export async function relay(danube: Danube, signal: AbortSignal): Promise<void> 
   const producer = lazyProducer(danube, { ...settings, schema: stored, sendTimeoutMs: resendAfterMs });
   const name = process.env["CONSUMER_NAME"];
   const options = { ...receipts.consumers.outbox, name, signal };
+  void unloadStalledPartitions(danube, signal);
   await Promise.all([
     repeat("sending orders", signal, () => sendOrders(producer)),
     readEachPartition(danube, receipts.producer.partitions, options, readReceipts),
@@ -73,8 +80,10 @@ async function readReceipts(consumer: Subscription): Promise<void> {
 }
 
 function learnFromReceipt(key: string, sentAt: number): void {
-  goodKeys = [...goodKeys, key].slice(-window);
   lastReceiptAt = Date.now();
+  const tookMs = lastReceiptAt - sentAt;
+  const isKeyDropped = tookMs < quickReceiptMs && ++quickReceipts % keyRenewalInterval === 0;
+  if (!isKeyDropped) goodKeys = [...goodKeys, key].slice(-window);
   // An order is lost if this one has overtaken it by far. A mere timeout would flood slow consumers with copies.
-  lostBefore = Math.max(lostBefore, sentAt - Math.max(resendAfterMs, Date.now() - sentAt));
+  lostBefore = Math.max(lostBefore, sentAt - Math.max(resendAfterMs, tookMs));
 }

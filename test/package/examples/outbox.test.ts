@@ -13,7 +13,9 @@ test.for(runtimes)("%s: the demo bills every order of a killed broker", { concur
   expect(output).toMatch(/300 orders, 300 invoices, [1-9]\d* resends/);
 });
 
-test.for(["lifecycle.ts", "request.ts"])("both services have the same %s, so that each can be copied alone", (file) => {
+const sharedFiles = ["lifecycle.ts", "request.ts", "stalls.ts"];
+
+test.for(sharedFiles)("both services have the same %s, so that each can be copied alone", (file) => {
   const [outbox, service] = ["outbox", "service"].map((name) => readFileSync(`examples/${name}/${file}`, "utf8"));
   expect(outbox).toBe(service);
 });
