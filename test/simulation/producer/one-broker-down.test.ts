@@ -181,7 +181,7 @@ scenario.slow("a postponed partition holds its first message until the consumers
   await cluster.kill(1);
   await app.modules.lazyProducer(danube, options).send("order", { key: "1", timeoutMs: 60_000 });
   const found = app.events.findLast((event) => event.type === "owner-found" && event.topic === partitionName(1));
-  expect(sim.now() - (found?.at as number)).toBeGreaterThanOrEqual(3_000);
+  expect(sim.now() - (found?.at as number)).toBeCloseTo(3_000, -2);
 });
 
 scenario.slow("a postponed partition is not recovering while no message needs it", async (sim) => {
