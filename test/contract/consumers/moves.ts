@@ -55,7 +55,8 @@ export const moveCases: Case[] = [
       await move(context, topic);
       await sendAll(texts.slice(10));
       // The subscription keeps the type with which it was loaded.
-      const join = (name: string) => context.connect().subscribe({ topic, subscription: context.subscription(), name });
+      const join = (name: string) =>
+        context.connect().subscribe({ topic, subscription: context.subscription("loaded"), name });
       equal(textsOf(await take(await join("first"), texts.length)), texts);
       equal(await join("second").catch(({ code }) => code), "EXCLUSIVE_CONSUMER");
     },
