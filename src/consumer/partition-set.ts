@@ -60,7 +60,7 @@ export class PartitionSet {
   /** The added partitions that could not be opened so far, by name. */
   #openFailures: Map<string, Outage> | undefined;
   /** When the topic, or one of its partitions, was last found missing, on the monotonic clock. */
-  #missingAt = Number.NEGATIVE_INFINITY;
+  missingAt: number = Number.NEGATIVE_INFINITY;
   /** Aborted when this subscription has recreated its topic. */
   #recreation: AbortController | undefined;
 
@@ -87,7 +87,7 @@ export class PartitionSet {
     if (mayGrow && count > 0) {
       const latest = await findLayout(cluster, topic, signal);
       if (partitionCount(latest) > count) {
-        this.#missingAt = now();
+        this.missingAt = now();
         await openAll(latest);
       }
     }
@@ -173,7 +173,7 @@ export class PartitionSet {
   }
 
   #isNew(): boolean {
-    return now() - this.#missingAt < newTopicMs;
+    return now() - this.missingAt < newTopicMs;
   }
 
   async #open(consumer: PartitionConsumer, signal: AbortSignal): Promise<void> {
@@ -262,7 +262,7 @@ export class PartitionSet {
       if (layout.kind !== "none") {
         return layout;
       }
-      this.#missingAt = now();
+      this.missingAt = now();
       missingSince ??= now();
       const isConfirmedMissing = now() - missingSince >= confirmMissingAfterMs;
       if (create && (isOpening || (isConfirmedMissing && this.#isBrokerLost))) {

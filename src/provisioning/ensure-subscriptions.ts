@@ -12,6 +12,8 @@ export interface SubscriptionsOptions {
   readonly isKnown?: KnownSubscriptions | undefined;
   /** See `ensureSubscription`. */
   readonly queryTimeoutMs?: number;
+  /** Called for each subscription that has been created or loaded in the topic or partition `name`. */
+  onLoaded?(name: string, subscription: string): void;
   readonly signal: AbortSignal;
 }
 
@@ -23,7 +25,7 @@ export async function ensureSubscriptions(
   cluster: Cluster,
   names: readonly string[],
   subscriptions: readonly SubscriptionSpec[],
-  { isNew, isKnown, queryTimeoutMs, signal }: SubscriptionsOptions,
+  { isNew, isKnown, queryTimeoutMs, onLoaded, signal }: SubscriptionsOptions,
 ): Promise<boolean> {
   async function ensureAll(name: string): Promise<void> {
     const specs = isNew(name)
@@ -31,12 +33,15 @@ export async function ensureSubscriptions(
       : subscriptions.filter((spec) => !isKnown?.(name, spec.name));
     const overLimit: SubscriptionSpec[] = [];
     const ensure = (spec: SubscriptionSpec, mayRetry: boolean) =>
-      ensureSubscription(cluster, name, spec, signal, queryTimeoutMs).catch((error: DanubeError) => {
-        if (!mayRetry || error.code !== "CONSUMER_LIMIT") {
-          throw explainRefusal(error, name, spec);
-        }
-        overLimit.push(spec);
-      });
+      ensureSubscription(cluster, name, spec, signal, queryTimeoutMs).then(
+        (isLoaded) => isLoaded && onLoaded?.(name, spec.name),
+        (error: DanubeError) => {
+          if (!mayRetry || error.code !== "CONSUMER_LIMIT") {
+            throw explainRefusal(error, name, spec);
+          }
+          overLimit.push(spec);
+        },
+      );
     await Promise.all(specs.map((spec) => ensure(spec, specs.length > 1)));
     // The temporary consumers may have used up the topic's consumer limit themselves.
     for (const spec of overLimit) {

@@ -34,6 +34,23 @@ export interface LoadOptions {
   readonly stored: readonly string[] | undefined;
   /** How long running consumers may need to return, or 0 if no message waits for them. */
   readonly consumerWaitMs: number;
+  /** Whether the subscriptions are known to have no consumer, which could load them itself. */
+  readonly isUnattended?: boolean;
+  /** Called with the subscriptions that no consumer has loaded. */
+  onUnattended?(names: readonly string[]): void;
+}
+
+/** Returns the names of the listed and the stored subscriptions, and among them those that a producer looks after. */
+export function selectSubscriptions({ listed, stored = [] }: Pick<LoadOptions, "listed" | "stored">): {
+  names: string[];
+  loadable: string[];
+} {
+  const listedNames = listed.map(({ name }) => name);
+  const names = [...new Set([...listedNames, ...stored])];
+  return {
+    names,
+    loadable: names.filter((name) => listedNames.includes(name) || !replySubscriptionPattern.test(name)),
+  };
 }
 
 /**
@@ -43,14 +60,13 @@ export interface LoadOptions {
 export async function loadSubscriptions(
   cluster: Cluster,
   owner: Owner,
-  { listed, stored, areListedLoaded, consumerWaitMs }: LoadOptions,
+  { listed, stored, areListedLoaded, consumerWaitMs, isUnattended, onUnattended }: LoadOptions,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { topic } = owner;
   const startedAt = now();
   const specs = new Map(listed.map((spec) => [spec.name, spec]));
-  const names = [...new Set([...specs.keys(), ...(stored ?? [])])];
-  const loadable = names.filter((name) => specs.has(name) || !replySubscriptionPattern.test(name));
+  const { names, loadable } = selectSubscriptions({ listed, stored });
 
   async function findUnloaded(names: readonly string[]): Promise<string[]> {
     const isLoaded = (name: string) =>
@@ -82,12 +98,13 @@ export async function loadSubscriptions(
     return false;
   }
   // Without the list, messages wait for unknown consumers anyway.
-  const waitMs = Math.max(stored ? 0 : consumerWaitMs, graceMs + jitterMs * Math.random());
+  const waitMs = isUnattended ? 0 : Math.max(stored ? 0 : consumerWaitMs, graceMs + jitterMs * Math.random());
   while (unloaded.length > 0 && now() < startedAt + waitMs) {
     await sleep(Math.min(Math.max(minPollMs, (now() - startedAt) / 2), startedAt + waitMs - now()), signal);
     signal.throwIfAborted();
     unloaded = await findUnloaded(unloaded);
   }
+  onUnattended?.(unloaded);
   // Queried last, because a subscription may have been deleted during the wait.
   const existing = await specifyAll(unloaded);
   await ensureSubscriptions(cluster, [topic], existing, { isNew: () => false, signal });

@@ -24,8 +24,21 @@ export interface Arrival extends Failover {
    * - `"first"`: the client knows no earlier owner.
    */
   readonly kind: "move" | "restart" | "return" | "first";
+  /** Whether the former owner has stopped responding. */
+  readonly isOwnerLost: boolean;
+  /** What the former owner has acknowledged. */
+  readonly acknowledged: AcknowledgedSends | undefined;
+  /** The listed subscriptions that the producer's setup has had to load, because they have had no consumer here. */
+  unattended?: string[];
   /** Which of the topic's subscriptions are known to be loaded. Unset until a producer has tried to load them. */
   loaded?: "all" | "some";
+}
+
+/** The sends that one broker has acknowledged. */
+export interface AcknowledgedSends {
+  count: number;
+  /** The publish time of the latest one. */
+  publishTime: number;
 }
 
 /**
@@ -40,6 +53,8 @@ export interface FailoverRecord {
   failures: { readonly since: number; readonly first: Disruption; latestAt: number; isBrokerLost: boolean } | undefined;
   latest: Failover | undefined;
   arrival?: Arrival | undefined;
+  /** What the broker at `brokerUrl` has acknowledged. */
+  acknowledged?: AcknowledgedSends | undefined;
   /** The producer whose sends have been ending without a response, and the end of the first such send. */
   timeoutStreak?: { readonly producerId: bigint; readonly since: number } | undefined;
   /** The producer that was last found lost. A cache may still list it. */
@@ -91,7 +106,16 @@ export function recordTimeout(record: FailoverRecord, producerId: bigint, attemp
   return isLost;
 }
 
-export function endTimeoutStreak(record: FailoverRecord, producerId: bigint): void {
+export function recordAcknowledgement(record: FailoverRecord, producerId: bigint, publishTime: number): void {
+  endTimeoutStreak(record, producerId);
+  if (record.producerId === producerId) {
+    record.acknowledged ??= { count: 0, publishTime };
+    record.acknowledged.count++;
+    record.acknowledged.publishTime = publishTime;
+  }
+}
+
+function endTimeoutStreak(record: FailoverRecord, producerId: bigint): void {
   if (record.timeoutStreak?.producerId === producerId) {
     record.timeoutStreak = undefined;
   }
@@ -124,7 +148,10 @@ export function recordCreation(record: FailoverRecord, producerId: bigint, owner
     record.latest = recovery;
   }
   if (record.producerId !== producerId) {
-    record.arrival = { ...recovery, owner, kind: classifyArrival(record, owner) };
+    const { acknowledged } = record;
+    const kind = classifyArrival(record, owner);
+    record.arrival = { ...recovery, owner, kind, isOwnerLost: failures?.isBrokerLost === true, acknowledged };
+    record.acknowledged = kind === "restart" ? acknowledged : undefined;
   }
   record.producerId = producerId;
   record.brokerUrl = owner.brokerUrl;

@@ -147,7 +147,9 @@ class Repair {
     if (start === end) {
       return start;
     }
-    const publishTime = start === first ? firstAt : ((await this.#calls.publishTimeAt(start)) ?? lastAt);
+    // A seek to an offset that the log does not have would block the subscription.
+    const publishTime =
+      start <= first ? (start === first ? firstAt : undefined) : ((await this.#calls.publishTimeAt(start)) ?? lastAt);
     return (publishTime ?? 0) > this.#change.position.oldLogTime ? start : undefined;
   }
 

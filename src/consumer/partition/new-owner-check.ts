@@ -17,6 +17,7 @@ export class NewOwnerCheck {
   readonly #membership: Membership;
   readonly #failovers: FailoverReporter;
   #latest: { readonly owner: Owner; readonly check: CursorCheck } | undefined;
+  #openedAt = Number.NEGATIVE_INFINITY;
   /** When the latest health check was sent that the former owner has confirmed. */
   #servedAt = Number.NEGATIVE_INFINITY;
   /** Whether the owner was down while the session waited for its first stream. */
@@ -48,14 +49,18 @@ export class NewOwnerCheck {
   take(owner: Owner): CursorCheck | undefined {
     const check = this.#latest?.owner.brokerUrl === owner.brokerUrl ? this.#latest.check : undefined;
     this.#latest = undefined;
+    this.#openedAt = now();
     this.#failovers.position.isOutdated ||= check !== undefined && (check.maySkip || check.start !== undefined);
     return check;
   }
 
   async #repair(owner: Owner, isFailover: boolean, signal: AbortSignal): Promise<void> {
     const { cursors } = this.#session.options;
+    // A topic that has been recreated has new cursors.
+    const wasDeleted = cursors !== undefined && cursors.missingAt() > this.#openedAt;
+    this.#failovers.position.isOutdated ||= wasDeleted;
     const { offset, publishTime, oldLogTime, isOutdated } = this.#failovers.position;
-    if (!cursors || (!isFailover && (offset < 0 || isOutdated))) {
+    if (!cursors || wasDeleted || (!isFailover && (offset < 0 || isOutdated))) {
       return;
     }
     const position = { offset: isOutdated ? -1 : offset, publishTime, oldLogTime };

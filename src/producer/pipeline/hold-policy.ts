@@ -3,12 +3,12 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Arrival, Failover } from "../../cluster/routing/failovers.ts";
 import { now } from "../../lib/time.ts";
-import { timeLimit } from "../../lib/timeout.ts";
+import { timeLimit, withTimeLimit } from "../../lib/timeout.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { prepareOwner } from "../setup/new-owner.ts";
 import { FailoverHold, type HeldSender } from "./failover-hold.ts";
 
-export type HoldOptions = Pick<ResolvedProducerOptions, "failoverHoldMs" | "subscriptions">;
+export type HoldOptions = Pick<ResolvedProducerOptions, "failoverHoldMs" | "subscriptions" | "admin">;
 
 /** The least time that consumers get to follow a move. The producer may have seen only its end. */
 const minConsumerWaitMs = 750;
@@ -30,24 +30,31 @@ export function holdForConsumers(failover: Failover, sender: HeldSender, options
  * their consumers the time to do it.
  *
  * Only the result is shared, because a request of a Worker cannot wait for another.
+ *
+ * @param afterNextAck Registers a callback for the next acknowledgement.
  */
 export function holdForSubscriptions(
   cluster: Cluster,
   arrival: Arrival,
   sender: HeldSender,
-  { failoverHoldMs, subscriptions = [] }: HoldOptions,
+  options: HoldOptions,
+  afterNextAck: (callback: () => void) => void,
 ): FailoverHold {
   const { kind, outageMs, recoveredAt } = arrival;
-  const waitMs = kind === "move" ? Math.min(Math.max(outageMs, minConsumerWaitMs), failoverHoldMs) : 0;
+  const waitMs = kind === "move" ? Math.min(Math.max(outageMs, minConsumerWaitMs), options.failoverHoldMs) : 0;
   const endsAt = () => recoveredAt + (arrival.loaded === "all" ? 0 : waitMs);
   if (arrival.loaded) {
     return new FailoverHold(arrival, sender, endsAt());
   }
   const remainingMs = Math.max(0, recoveredAt + waitMs - now());
-  const hold = new FailoverHold(arrival, sender, now() + remainingMs + maxLoadMs, waitMs > 0 ? 0 : allowance);
+  const holdsAll = waitMs > 0 || (arrival.unattended !== undefined && options.failoverHoldMs > 0);
+  const hold = new FailoverHold(arrival, sender, now() + remainingMs + maxLoadMs, holdsAll ? 0 : allowance);
   const { signal, end } = timeLimit(remainingMs + maxLoadMs, cluster.closed);
-  const loading = prepareOwner(cluster, arrival, subscriptions, remainingMs, signal).then((areAllLoaded) => {
+  const loading = prepareOwner(cluster, arrival, options, remainingMs, signal).then(({ areAllLoaded, finish }) => {
     end();
+    if (finish) {
+      afterNextAck(() => cluster.brokers.keepOpenUntil(withTimeLimit(maxLoadMs, finish)));
+    }
     if (!cluster.closed.aborted) {
       arrival.loaded ??= areAllLoaded ? "all" : "some";
     }

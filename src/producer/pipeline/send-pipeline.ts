@@ -36,11 +36,11 @@ export function createSendPipeline(
   // Limit the expected wait as well as the queue size. With a slow broker, messages in a full queue would time out.
   const wouldBeLate = (messages: number, bytes: number): boolean => queue.wouldBeLate(messages, bytes);
   const limit: QueueLimit = createQueueLimit({ maxMessages, maxBytes, maxMessageBytes, wouldBeLate });
-  const { topic, failoverHoldMs, subscriptions } = options;
+  const { topic, failoverHoldMs, subscriptions, admin } = options;
   const senders: PartitionSender[] = topicProducers.map((topicProducer) => {
     const destination = { name: topicProducer.topic, topic };
     const senderOptions = { destination, order, resend, maxInFlight, maxMessageBytes, onSendAttempt };
-    return createPartitionSender(cluster, topicProducer, { ...senderOptions, failoverHoldMs, subscriptions });
+    return createPartitionSender(cluster, topicProducer, { ...senderOptions, failoverHoldMs, subscriptions, admin });
   });
   const onSettled: SettlementListener["settled"] = (entry, error) => progress.onSettled(entry, error);
   const queue = createSendQueue(options, senders, limit, deadlines, cluster.events.tally, onSettled);

@@ -2,26 +2,47 @@ import { listSubscriptions } from "../../../gen/danube_admin/danube_admin_wire.t
 import type { Cluster } from "../../cluster/cluster.ts";
 import { callOptionalAdmin } from "../../cluster/operations/optional-admin.ts";
 import type { Arrival } from "../../cluster/routing/failovers.ts";
-import type { SubscriptionSpec } from "../../provisioning/ensure-subscription.ts";
-import { loadSubscriptions } from "../../provisioning/load-subscriptions.ts";
+import { loadSubscriptions, selectSubscriptions } from "../../provisioning/load-subscriptions.ts";
+import { CursorRepair, type RepairOptions } from "./cursor-repair.ts";
 
-/**
- * Prepares a broker that may have just loaded a reliable topic or partition for its first messages. Resolves with whether
- * all subscriptions are known to be loaded. Never rejects.
- */
+export interface PreparedOwner {
+  /** Whether all subscriptions are known to be loaded. */
+  readonly areAllLoaded: boolean;
+  /** Set if a step remains for after the next acknowledgement. Never rejects. */
+  readonly finish?: ((signal: AbortSignal) => Promise<unknown>) | undefined;
+}
+
+/** Prepares a broker that may have just loaded a reliable topic or partition for its first messages. Never rejects. */
 export async function prepareOwner(
   cluster: Cluster,
-  { owner, kind }: Arrival,
-  listed: readonly SubscriptionSpec[],
+  arrival: Arrival,
+  options: RepairOptions,
   consumerWaitMs: number,
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<PreparedOwner> {
+  const { owner, kind } = arrival;
   // A broker that continues its own log skips nothing.
   if (kind === "restart") {
-    return true;
+    return { areAllLoaded: true };
   }
   const { topic } = owner;
+  const { subscriptions: listed = [] } = options;
   const stored = (await callOptionalAdmin(cluster, topic, listSubscriptions, { name: topic }, signal))?.subscriptions;
-  const options = { listed, stored, areListedLoaded: kind === "first", consumerWaitMs };
-  return loadSubscriptions(cluster, owner, options, signal).catch(() => false);
+  const cursors = new CursorRepair(cluster, arrival, options);
+  if (kind === "move") {
+    await cursors.beforeLoading(selectSubscriptions({ listed, stored }).loadable, signal);
+  }
+  const unattended: string[] = [];
+  const onUnattended = (names: readonly string[]) => unattended.push(...names);
+  const loading = { listed, stored, areListedLoaded: kind === "first", consumerWaitMs, onUnattended };
+  const areAllLoaded = await loadSubscriptions(cluster, owner, loading, signal).catch(() => false);
+
+  async function finish(signal: AbortSignal): Promise<void> {
+    if ((await cursors.afterSending(signal)).length > 0) {
+      const reloading = { listed, stored, areListedLoaded: false, consumerWaitMs: 0, isUnattended: true };
+      await loadSubscriptions(cluster, owner, reloading, signal).catch(() => {});
+    }
+  }
+
+  return { areAllLoaded, finish: (await cursors.beforeSending(unattended, signal)) ? finish : undefined };
 }

@@ -1,0 +1,123 @@
+// The two ways in which a producer can prove that a cursor is ahead of the log; see cursor-repair.ts.
+
+import type { Arrival } from "../../cluster/routing/failovers.ts";
+import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../provisioning/cursors/cursor-calls.ts";
+
+/** The time of an export is rounded down to the second. */
+const exportTimeErrorMs = 1_000;
+/** The default send timeout, by which a message can be older than those before it in the log. */
+const maxSendDelayMs = 60_000;
+
+/** Subscriptions that had neither a consumer nor a backlog before the first send. */
+export interface IdleSubscriptions {
+  readonly names: readonly string[];
+  /** The end of the log at that time. */
+  readonly end: number;
+}
+
+/** Whether the former owner has acknowledged a message after its last export. `undefined` means that this is unknown. */
+export function hasUnexported({ acknowledged }: Arrival, exported: ExportedLog | undefined): boolean | undefined {
+  return acknowledged && exported && exported.at + exportTimeErrorMs <= acknowledged.publishTime;
+}
+
+/**
+ * Repairs cursors before the first send, if the log lacks a message that the former owner has acknowledged. A consumer
+ * may be connected, so a cursor is only moved to the end of the log, and only from there or beyond.
+ *
+ * @param exists Whether a subscription is known to exist. A seek would create one that has only a failure policy.
+ * @returns The subscriptions that were moved, or `undefined` if the producer may not read the log.
+ */
+export async function repairBeforeSending(
+  calls: CursorCalls,
+  { acknowledged }: Arrival,
+  exported: ExportedLog | undefined,
+  names: readonly string[],
+  exists: (name: string) => boolean,
+): Promise<string[] | undefined> {
+  const range = acknowledged && (await calls.range());
+  const end = range && endOf(range, exported);
+  if (!acknowledged || !range || end === undefined) {
+    return undefined;
+  }
+  const { count, publishTime } = acknowledged;
+  // With local storage, a planned move makes a log of one message look like an empty one.
+  const isLost =
+    end === 0
+      ? count > 1
+      : end === exported?.end
+        ? (range.lastAt ?? 0) < publishTime
+        : (range.lastAt ?? publishTime) + maxSendDelayMs < publishTime;
+  return filterAsync(isLost ? names : [], async (name) => {
+    const diagnosis = await calls.diagnose(name);
+    const isKnown = diagnosis && (end > 0 || diagnosis.consumers > 0 || exists(name));
+    return isKnown && (await isAtOrPastEnd(calls, diagnosis, end, exported)) && calls.seek(name, end);
+  });
+}
+
+/** Call directly before the first send. Resolves with `undefined` if no subscription needs `repairAfterSending`. */
+export async function findIdle(
+  calls: CursorCalls,
+  exported: ExportedLog | undefined,
+  candidates: readonly string[],
+): Promise<IdleSubscriptions | undefined> {
+  const names = await filterAsync(candidates, async (name) => {
+    const diagnosis = await calls.diagnose(name);
+    return diagnosis?.status === "caught_up" && diagnosis.consumers === 0;
+  });
+  const range = names.length > 0 ? await calls.range() : undefined;
+  const end = range && endOf(range, exported);
+  return end === undefined ? undefined : { names, end };
+}
+
+/**
+ * Repairs the cursors that are past a message which no consumer can have received. That proof needs no knowledge of
+ * the former owner.
+ *
+ * @returns The subscriptions that were moved and thereby unloaded, and those that still skip messages from `start` on.
+ */
+export async function repairAfterSending(
+  calls: CursorCalls,
+  idle: IdleSubscriptions,
+): Promise<{ moved: string[]; skipping: string[]; start: number }> {
+  const range = await calls.range();
+  let target: Promise<{ start: number; offset: number }> | undefined;
+
+  /** Other producers may have been first. Older messages are those of an outdated log that its owner has resumed. */
+  async function findTarget(): Promise<{ start: number; offset: number }> {
+    const start = Math.min((await calls.exported())?.end ?? idle.end, idle.end);
+    const timeOfStart = async () => (start === range?.first ? range.firstAt : calls.publishTimeAt(start));
+    const isNew = start === idle.end || Date.now() - ((await timeOfStart()) ?? 0) < 2 * maxSendDelayMs;
+    return { start, offset: isNew ? start : idle.end };
+  }
+
+  const skipping: string[] = [];
+  const moved = await filterAsync(range && range.end > idle.end ? idle.names : [], async (name) => {
+    async function isAhead(): Promise<boolean> {
+      const { status, consumers = 1, backlog = 0 } = (await calls.diagnose(name)) ?? {};
+      return status !== "subscription_not_found" && consumers === 0 && (range?.end ?? 0) - backlog > idle.end;
+    }
+    if (!(await isAhead())) {
+      return false;
+    }
+    target ??= findTarget();
+    const { start, offset } = await target;
+    // Another client may have repaired the cursor meanwhile.
+    if (!(await isAhead())) {
+      return false;
+    }
+    const hasMoved = await calls.seek(name, offset);
+    if (!hasMoved || offset > start) {
+      skipping.push(name);
+    }
+    return hasMoved;
+  });
+  return { moved, skipping, start: (await target)?.start ?? idle.end };
+}
+
+async function filterAsync(
+  names: readonly string[],
+  predicate: (name: string) => Promise<boolean | undefined>,
+): Promise<string[]> {
+  const results = await Promise.all(names.map(predicate));
+  return names.filter((_, i) => results[i]);
+}
