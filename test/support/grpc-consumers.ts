@@ -11,6 +11,7 @@ import {
   type StreamMessage,
   ConsumerRequest_SubscriptionType as Type,
 } from "../../gen/danube/danube_api_pb.ts";
+import { StorageService } from "../../gen/danube/danube_storage_pb.ts";
 
 /** A client connection and its service clients. */
 export interface Connection {
@@ -18,6 +19,7 @@ export interface Connection {
   readonly consumers: Client<typeof ConsumerService>;
   readonly discovery: Client<typeof Discovery>;
   readonly health: Client<typeof HealthCheck>;
+  readonly storage: Client<typeof StorageService>;
   /** Drops the connection abruptly, as a crashed process would. */
   cut(): void;
   /** Waits on the clock that the broker uses. */
@@ -30,6 +32,7 @@ export function createConnection(transport: Transport, { cut, sleep }: Pick<Conn
     consumers: createClient(ConsumerService, transport),
     discovery: createClient(Discovery, transport),
     health: createClient(HealthCheck, transport),
+    storage: createClient(StorageService, transport),
     cut,
     sleep,
   };

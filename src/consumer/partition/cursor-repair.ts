@@ -6,6 +6,7 @@ import {
   type ExportedLog,
   endOf,
   isAtOrPastEnd,
+  isRecent,
 } from "../../provisioning/cursors/cursor-calls.ts";
 import { isSingleConsumer } from "../../wire/subscription-type.ts";
 import type { SessionView } from "./interfaces.ts";
@@ -16,8 +17,6 @@ import type { LogPosition } from "./log-position.ts";
  * have come and gone, or an operator may have moved the cursor.
  */
 const untouchedMs = 10_000;
-/** An export within this time is a handover's or the new owner's, because a failover takes at least 21 s. */
-const recentExportMs = 15_000;
 /** Between its exported end and this many messages before its head, a new owner's log cannot be read. */
 const cachedMessages = 1_024;
 
@@ -131,7 +130,9 @@ class Repair {
       const hasMoved = (isReadable || backlog < cachedMessages) && (await this.#seek(start));
       return hasMoved && isReadable ? settled : undefined;
     }
-    const hasMoved = (await isAtOrPastEnd(this.#calls, diagnosis, end, this.#exported)) && (await this.#seek(end));
+    const mayBePastEnd = start === end || end <= this.#change.position.offset;
+    const hasMoved =
+      mayBePastEnd && (await isAtOrPastEnd(this.#calls, diagnosis, end, this.#exported)) && (await this.#seek(end));
     if (!hasMoved && start === end && this.#isUntouched() && status === "caught_up") {
       throw new Error("the log has grown during the check");
     }
@@ -157,8 +158,7 @@ class Repair {
   async #withoutWitness(end: number, start: number): Promise<CursorCheck | undefined> {
     const { options, isStandby } = this.#session;
     const hasReceivedAll = isSingleConsumer(options.type) && !isStandby && this.#change.position.offset >= 0;
-    const isRestored = Date.now() - (this.#exported?.at ?? 0) < recentExportMs;
-    if (hasReceivedAll || isRestored || !this.#isUntouched()) {
+    if (hasReceivedAll || isRecent(this.#exported) || !this.#isUntouched()) {
       return intact;
     }
     const diagnosis = await this.#diagnose();

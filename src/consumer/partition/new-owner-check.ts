@@ -47,7 +47,8 @@ export class NewOwnerCheck {
 
   /** Returns the result for a stream that has just opened, if it is the first one with its broker. */
   take(owner: Owner): CursorCheck | undefined {
-    const check = this.#latest?.owner.brokerUrl === owner.brokerUrl ? this.#latest.check : undefined;
+    const latest = this.#latest;
+    const check = latest && latest.owner.brokerUrl === owner.brokerUrl ? latest.check : undefined;
     this.#latest = undefined;
     this.#openedAt = now();
     this.#failovers.position.isOutdated ||= check !== undefined && (check.maySkip || check.start !== undefined);

@@ -3,7 +3,7 @@
 import type { Arrival } from "../../cluster/routing/failovers.ts";
 import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../provisioning/cursors/cursor-calls.ts";
 
-/** The time of an export is rounded down to the second. */
+/** The time of an export is rounded down to the second, so a handover can seem to precede its last message. */
 const exportTimeErrorMs = 1_000;
 /** The default send timeout, by which a message can be older than those before it in the log. */
 const maxSendDelayMs = 60_000;
@@ -16,8 +16,11 @@ export interface IdleSubscriptions {
 }
 
 /** Whether the former owner has acknowledged a message after its last export. `undefined` means that this is unknown. */
-export function hasUnexported({ acknowledged }: Arrival, exported: ExportedLog | undefined): boolean | undefined {
-  return acknowledged && exported && exported.at + exportTimeErrorMs <= acknowledged.publishTime;
+export function hasUnexported(
+  { acknowledged, isOwnerLost }: Arrival,
+  exported: ExportedLog | undefined,
+): boolean | undefined {
+  return acknowledged && exported && exported.at + (isOwnerLost ? 0 : exportTimeErrorMs) <= acknowledged.publishTime;
 }
 
 /**

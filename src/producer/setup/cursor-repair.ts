@@ -10,6 +10,7 @@ import {
   type CursorCalls,
   createCursorCalls,
   type ExportedLog,
+  isRecent,
   seekCommand,
 } from "../../provisioning/cursors/cursor-calls.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
@@ -48,12 +49,15 @@ export class CursorRepair {
     const calls = this.#createCalls(signal);
     const isListed = (name: string) => this.#options.subscriptions?.some((spec) => spec.name === name) === true;
     this.#exported = names.length > 0 ? await attemptCheck(calls.exported, signal) : undefined;
-    if (names.length > 0 && hasUnexported(arrival, this.#exported) !== false) {
-      const repair = () => repairBeforeSending(calls, arrival, this.#exported, names, isListed);
-      const moved = await attemptCheck(repair, signal);
-      this.#isUnchecked = !moved && arrival.isOwnerLost;
-      this.#suspects = names.filter((name) => !moved?.includes(name));
+    const isExported = hasUnexported(arrival, this.#exported) === false;
+    if (names.length === 0 || (isExported && isRecent(this.#exported))) {
+      return;
     }
+    // Even if this producer's messages have survived, later ones of other producers may be lost.
+    const repair = () => repairBeforeSending(calls, arrival, this.#exported, names, isListed);
+    const moved = isExported ? [] : await attemptCheck(repair, signal);
+    this.#isUnchecked = !moved && arrival.isOwnerLost;
+    this.#suspects = names.filter((name) => !moved?.includes(name));
   }
 
   /**

@@ -34,6 +34,8 @@ export interface CursorCalls {
 
 /** A check that has failed is repeated from its start, because its findings may be outdated. */
 const maxAttempts = 2;
+/** Less than a failover, which takes at least 21 s. */
+const recentExportMs = 15_000;
 
 /** @param admin Calls the owner through the `admin` option. Default: the messaging connection. */
 export function createCursorCalls(
@@ -85,6 +87,11 @@ export async function attemptCheck<T>(check: () => Promise<T>, signal: AbortSign
     }
   }
   return undefined;
+}
+
+/** Whether the last export is that of a handover, or of a new owner that has restored the log. */
+export function isRecent(exported: ExportedLog | undefined): boolean {
+  return Date.now() - (exported?.at ?? 0) < recentExportMs;
 }
 
 /**

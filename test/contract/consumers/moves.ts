@@ -1,6 +1,6 @@
 import { numberedTexts, take, takeUnacked, textsOf } from "../../support/collect.ts";
 import { sleep } from "../../support/sleep.ts";
-import { equal } from "../assert.ts";
+import { equal, ok } from "../assert.ts";
 import type { Case, CaseContext } from "../fixture.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
@@ -59,6 +59,30 @@ export const moveCases: Case[] = [
         context.connect().subscribe({ topic, subscription: context.subscription("loaded"), name });
       equal(textsOf(await take(await join("first"), texts.length)), texts);
       equal(await join("second").catch(({ code }) => code), "EXCLUSIVE_CONSUMER");
+    },
+  },
+  {
+    name: "a move exports the whole log, and a cursor past its end has no backlog",
+    needsAdmin: true,
+    async run(context) {
+      const { subscribe, sendAll } = await reliableTopic(context, "exported");
+      const [topic, subscription] = [context.topic("exported"), context.subscription("exported")];
+      await (await subscribe("shared")).close();
+      await sendAll(numberedTexts(5));
+      const hasMoved = await move(context, topic);
+      const { storage } = await context.connectToOwner(topic);
+      const last = (await storage.listSegmentDescriptors({ topic })).segments.at(-1);
+      equal(Number(last?.endOffset ?? -1), hasMoved ? 4 : -1);
+      ok(!last || Math.abs(Date.now() - 1_000 * Number(last.createdAt)) < 60_000, "the time of the export in seconds");
+
+      const [[owner] = []] = await context.findOwners([topic]);
+      const admin = context.plainAdmin(hasMoved ? owner : undefined);
+      await admin.seekSubscription({ topic, subscription, toOffset: 8n });
+      await sendAll(["skipped"]);
+      const { status, backlog, consumerCount } = await admin.explainConsumerStall({ topic, subscription });
+      equal([status, Number(backlog), Number(consumerCount)], ["caught_up", 0, 0]);
+      await admin.seekSubscription({ topic, subscription, toOffset: 5n });
+      equal(textsOf(await take(await subscribe("shared"), 1)), ["skipped"]);
     },
   },
   {

@@ -34,13 +34,21 @@ async function start(sim: Simulation, options: BrokerOptions, consumer: Partial<
   await publish(10);
   const reports = () => app.warnings().filter(({ code }) => code === "BACKLOG_SUSPECT" || code === "MESSAGES_MISSED");
 
+  /** Kills a broker that has more messages than the consumer's window can hold, so that one is lost. */
+  async function crash(broker: number): Promise<void> {
+    app.pause();
+    await publish(11);
+    await cluster.kill(broker);
+    app.resume();
+  }
+
   function expectCovered(): void {
     const [, from = "", to = ""] = /from (\S+Z) to (\S+Z)/.exec(reports().at(-1)?.message ?? "") ?? [];
     expect(unhandled.size).toBeGreaterThan(0);
     expect([...unhandled.values()].filter((at) => !(Date.parse(from) <= at && at <= Date.parse(to)))).toEqual([]);
   }
 
-  return { cluster, app, danube, orders, publish, reports, unhandled, expectCovered };
+  return { cluster, app, danube, orders, publish, crash, reports, unhandled, expectCovered };
 }
 
 /** Leaves the consumers only `Lookup` and `Consume`. */
@@ -54,12 +62,12 @@ describe.each([false, true])("proxy: %s", (proxy) => {
   scenario.slow.each(["shared", "exclusive", "key-shared"] as const)(
     "a %s consumer reports a crash",
     async (sim, type) => {
-      const { cluster, danube, orders, publish, reports, expectCovered } = await start(
+      const { danube, orders, publish, crash, reports, expectCovered } = await start(
         sim,
         { proxy, faults: losesLog },
         { type },
       );
-      await cluster.kill(1);
+      await crash(1);
       await sim.sleep(12_000);
       expect(reports()).toMatchObject([
         { code: "BACKLOG_SUSPECT", message: expect.stringContaining("until delivery resumes") },
@@ -232,6 +240,8 @@ scenario.slow.each([
     await Promise.all([cluster.publish(topic, "old"), earlier.run(() => {}, { limit: 1 })]);
   }
   await earlier.close();
+  // Otherwise, the consumer would repair its cursor, and lose nothing.
+  cluster.fault({ rpc: "SeekSubscription", ...denied, times: 1e9 });
   void (await danube.subscribe({ topic, subscription: "billing" })).run(() => {});
   await cluster.kill(1);
   await sim.sleep(60_000);
@@ -261,12 +271,16 @@ scenario.slow("an acknowledgement that is never confirmed is reported once", asy
 });
 
 scenario.slow("the messages that an earlier move has exported are not counted as lost", async (sim) => {
-  const { cluster, orders, publish, expectCovered } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+  const { cluster, orders, publish, crash, expectCovered } = await start(
+    sim,
+    { faults: losesLog },
+    { type: "exclusive" },
+  );
   await cluster.moveTopic(topic, 2);
   await sim.sleep(20_000);
   await publish(4);
   await sim.sleep(11_000);
-  await cluster.kill(2);
+  await crash(2);
   await sim.sleep(12_000);
   await publish(10);
   await sim.sleep(1_000);

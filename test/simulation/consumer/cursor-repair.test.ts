@@ -1,0 +1,373 @@
+import { describe, expect } from "vitest";
+import type { ProducerOptions, SubscribeOptions } from "../../../src/entries/main.ts";
+import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
+import { denied, failoverMs, setUp } from "../fixture.ts";
+import type { Application } from "../harness/process.ts";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+
+const topic = "/default/orders";
+const faults: BrokerFault[] = ["killed-broker-loses-log", "cursor-is-stored-late", "seek-leaves-stream-open"];
+const adminCalls = ["ListSubscriptions", "GetTopicTimeRange", "ExplainConsumerStall", "SeekSubscription"] as const;
+const [billing, audit] = [{ name: "billing" }, { name: "audit" }];
+const texts = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix} ${i}`);
+
+/** A topic on broker 1, which has `exported` messages in shared storage. Its subscription starts after them. */
+async function start(sim: Simulation, exported: number, options: BrokerOptions = {}) {
+  const { cluster, admin } = await setUp(sim, { brokers: 3, failoverMs, faults, ...options });
+  const handled: string[] = [];
+
+  /** Publishes like another client library, which repairs nothing. */
+  async function publish(prefix: string, count: number): Promise<void> {
+    for (const text of texts(prefix, count)) {
+      await cluster.publish(topic, text, { key: text });
+      await sim.sleep(1);
+    }
+  }
+
+  async function consume(more: Partial<SubscribeOptions> = {}, app: Application = sim.spawn()) {
+    const orders = await app.connect().subscribe({ topic, subscription: "billing", ...more });
+    void orders.run(({ text }) => void handled.push(text()));
+    return { app, orders };
+  }
+
+  async function produce(more: Partial<ProducerOptions> = {}, app: Application = sim.spawn()) {
+    const producer = await app.connect({ sendTimeoutMs: 120_000 }).createProducer({ topic, ...more });
+    const send = (prefix: string, count: number) =>
+      Promise.all(texts(prefix, count).map((text) => producer.send(text, { key: text })));
+    return { app, send };
+  }
+
+  /** Kills the owner once the cursor is stored, and resolves when another broker has loaded the topic. */
+  async function failOver(beforeLoad?: () => void): Promise<void> {
+    await sim.sleep(20_000);
+    handled.length = 0;
+    const owner = cluster.topics()[0]?.owner as number;
+    await cluster.kill(owner);
+    await sim.sleep(failoverMs - 5);
+    beforeLoad?.();
+    await sim.sleep(100);
+  }
+
+  async function expectHandled(expected: string[]): Promise<void> {
+    await sim.sleep(15_000);
+    expect(handled.toSorted()).toEqual(expected.toSorted());
+  }
+
+  await cluster.createTopic(topic);
+  await cluster.moveTopic(topic, 0);
+  await publish("exported", exported);
+  await cluster.moveTopic(topic, 1);
+  const seeks = () => cluster.calls("SeekSubscription");
+  const deny = () => adminCalls.map((rpc) => cluster.fault({ rpc, ...denied, times: 1e9 }));
+  return { cluster, admin, handled, publish, consume, produce, failOver, expectHandled, seeks, deny };
+}
+
+/** Keeps a consumer from reconnecting for a moment, in which another library can overtake its cursor. */
+async function delayed(app: Application, action: () => Promise<unknown>): Promise<void> {
+  app.pause();
+  await action();
+  app.resume();
+}
+
+describe.each([0, 7])("with %i exported messages", (exported) => {
+  scenario.each(["exclusive", "failover", "shared", "key-shared"] as const)(
+    "two %s replicas handle each new message once, and report only the lost log",
+    async (sim, type) => {
+      const { publish, consume, failOver, expectHandled, seeks } = await start(sim, exported);
+      const replicas = [await consume({ type }), await consume({ type })];
+      await publish("old", 30);
+      await failOver();
+      await sim.sleep(8_000);
+      await publish("new", 10);
+      await expectHandled(texts("new", 10));
+      // Replicas that arrive together may both find the cursor at the end of an empty log.
+      expect(seeks()).toBeLessThanOrEqual(replicas.length);
+      const reports = replicas.flatMap(({ app }) => app.warnings("BACKLOG_SUSPECT"));
+      expect(reports.length).toBeGreaterThan(0);
+      expect(reports.filter(({ message }) => message.includes("seek"))).toEqual([]);
+    },
+  );
+
+  scenario.each([10, 50])("a consumer gets the %i messages that were sent before its return", async (sim, count) => {
+    const { publish, consume, failOver, expectHandled } = await start(sim, exported);
+    const { app } = await consume();
+    await publish("old", 30);
+    await failOver(() => app.pause());
+    await delayed(app, () => publish("new", count));
+    await expectHandled(texts("new", count));
+    expect(app.warnings("BACKLOG_SUSPECT")).not.toEqual([]);
+  });
+
+  scenario("a consumer that has received nothing since its start gets the new messages", async (sim) => {
+    const { publish, consume, failOver, expectHandled } = await start(sim, exported);
+    const { orders } = await consume();
+    await publish("old", 30);
+    await orders.close();
+    await consume();
+    await failOver();
+    await sim.sleep(5_000);
+    await publish("new", 10);
+    await expectHandled(texts("new", 10));
+  });
+
+  scenario("a replica that returns late repeats nothing that another has handled", async (sim) => {
+    const { publish, consume, failOver, expectHandled, seeks } = await start(sim, exported);
+    const [early, late] = [await consume({ type: "shared" }), await consume({ type: "shared" })];
+    await publish("old", 30);
+    await failOver(() => late.app.pause());
+    await delayed(late.app, async () => {
+      await sim.sleep(5_000);
+      await publish("new", 40);
+      await sim.sleep(10_000);
+      await early.orders.close();
+    });
+    await expectHandled(texts("new", 40));
+    expect(seeks()).toBe(1);
+  });
+
+  scenario("a consumer that returns late keeps an operator's seek", async (sim) => {
+    const { admin, publish, consume, failOver, expectHandled } = await start(sim, exported);
+    const { app } = await consume();
+    await publish("old", 30);
+    await failOver(() => app.pause());
+    await delayed(app, async () => {
+      await publish("new", 10);
+      await sim.sleep(15_000);
+      await admin.subscriptions.seek(topic, "billing", exported + 8);
+    });
+    await expectHandled(["new 8", "new 9"]);
+  });
+
+  scenario("a consumer keeps the backlog that has survived", async (sim) => {
+    const { admin, publish, consume, failOver, expectHandled } = await start(sim, exported);
+    const { app } = await consume();
+    await publish("old", 30);
+    await failOver(() => app.pause());
+    await delayed(app, async () => {
+      await publish("new", 2);
+      await admin.subscriptions.seek(topic, "billing", 0);
+    });
+    await expectHandled([...texts("exported", exported), ...texts("new", 2)]);
+  });
+
+  scenario("without ManageTopic, the report names the command that delivers the new messages", async (sim) => {
+    const { admin, publish, consume, failOver, expectHandled, deny } = await start(sim, exported);
+    const endRefusals = deny();
+    const { app } = await consume();
+    await publish("old", 30);
+    await failOver();
+    await sim.sleep(5_000);
+    await publish("new", 10);
+    await expectHandled([]);
+    const command = `danube-js subscriptions seek ${topic} billing ${exported}\``;
+    expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject([{ message: expect.stringContaining(command) }]);
+    for (const end of endRefusals) {
+      end();
+    }
+    await admin.subscriptions.seek(topic, "billing", exported);
+    await expectHandled(texts("new", 10));
+    expect(app.warnings("BACKLOG_SUSPECT").at(-1)?.message).not.toContain("seek");
+  });
+
+  describe.each([
+    ["lists", { subscriptions: [billing] }],
+    ["does not list", {}],
+  ])("for a consumer that is down, a running producer that %s it", (_, options) => {
+    scenario.each([1, 50])("delivers %i new messages", async (sim, count) => {
+      const { consume, produce, failOver, expectHandled, seeks } = await start(sim, exported);
+      const { orders } = await consume();
+      const { app, send } = await produce(options);
+      await send("old", 30);
+      await sim.sleep(1_000);
+      await orders.close();
+      await failOver();
+      await send("new", count);
+      await sim.sleep(5_000);
+      await consume();
+      await expectHandled(texts("new", count));
+      expect([seeks(), app.warnings()]).toEqual([1, []]);
+    });
+  });
+
+  scenario.each([1, 3])("%i producers that start after the failover repair a listed subscription", async (sim, n) => {
+    const { publish, consume, produce, failOver, expectHandled } = await start(sim, exported);
+    const { orders } = await consume();
+    await publish("old", 30);
+    await orders.close();
+    await failOver();
+    const names = texts("producer", n);
+    await Promise.all(names.map(async (name) => (await produce({ subscriptions: [billing] })).send(name, 20)));
+    await sim.sleep(5_000);
+    await consume();
+    await expectHandled(names.flatMap((name) => texts(name, 20)));
+  });
+
+  scenario("a producer repairs the cursor of a consumer that has started after the failover", async (sim) => {
+    const { consume, produce, failOver, expectHandled } = await start(sim, exported);
+    const { orders } = await consume();
+    const { send } = await produce();
+    await send("old", 30);
+    await sim.sleep(1_000);
+    await orders.close();
+    await failOver();
+    await consume();
+    await sim.sleep(60_000);
+    await send("new", 10);
+    await expectHandled(texts("new", 10));
+  });
+
+  scenario("a producer without ManageTopic reports a listed subscription that has no consumer", async (sim) => {
+    const { consume, produce, failOver, deny } = await start(sim, exported);
+    deny();
+    await consume();
+    const { app, send } = await produce({ subscriptions: [billing, audit] });
+    await sim.sleep(2_000);
+    await send("old", 30);
+    await failOver();
+    await send("new", 1);
+    await sim.sleep(5_000);
+    const command = `danube-js subscriptions seek ${topic} audit ${exported}\``;
+    expect(app.warnings()).toMatchObject([{ code: "BACKLOG_SUSPECT", message: expect.stringContaining(command) }]);
+  });
+
+  scenario("no client seeks after a move, a restart, or a failover that keeps the log", async (sim) => {
+    const fixture = await start(sim, exported, { faults: ["cursor-is-stored-late"] });
+    const { cluster, consume, produce, failOver, expectHandled, seeks } = fixture;
+    const { send } = await produce({ subscriptions: [billing, audit] });
+    await Promise.all([consume({ type: "shared" }), consume({ type: "shared" })]);
+    await send("first", 1);
+    await cluster.moveTopic(topic, 2);
+    await send("moved", 5);
+    await cluster.restart(2);
+    await send("restarted", 5);
+    await failOver();
+    await send("new", 5);
+    await expectHandled(texts("new", 5));
+    expect(seeks()).toBe(0);
+  });
+});
+
+scenario("a consumer that starts during the outage gets the new messages", async (sim) => {
+  const { cluster, handled, publish, consume, expectHandled } = await start(sim, 0);
+  const { orders } = await consume();
+  await publish("old", 30);
+  await orders.close();
+  handled.length = 0;
+  await cluster.kill(1);
+  await sim.sleep(failoverMs - 10_000);
+  await consume();
+  await publish("new", 10);
+  await expectHandled(texts("new", 10));
+});
+
+scenario("a standby leaves the first Subscribe to the replica that can prove the loss", async (sim) => {
+  const { publish, consume, failOver, expectHandled } = await start(sim, 0);
+  const standby = await consume();
+  const active = await consume();
+  await sim.sleep(10_000);
+  await publish("old", 30);
+  await failOver(() => [standby, active].map(({ app }) => app.pause()));
+  await delayed(standby.app, () => publish("new", 10));
+  await delayed(active.app, () => sim.sleep(2_000));
+  await expectHandled(texts("new", 10));
+});
+
+scenario("a producer's repair neither aborts a running handler nor repeats a message", async (sim) => {
+  const { cluster, produce, failOver, seeks } = await start(sim, 0);
+  const orders = await sim.spawn().connect().subscribe({ topic, subscription: "billing" });
+  const started: string[] = [];
+  const signals: AbortSignal[] = [];
+  void orders.run(
+    async ({ text }, { signal }) => {
+      started.push(text());
+      signals.push(signal);
+      await sim.sleep(text() === "long 0" ? 300_000 : 0);
+    },
+    { concurrency: 2 },
+  );
+  const { send } = await produce();
+  await send("old", 5);
+  await send("long", 1);
+  await failOver();
+  await sim.sleep(10_000);
+  await send("new", 2);
+  await sim.sleep(10_000);
+  await cluster.acknowledged(topic, "billing");
+  expect(seeks()).toBe(2);
+  expect(started).toEqual([...texts("old", 5), "long 0", ...texts("new", 2)]);
+  expect(signals[5]?.aborted).toBe(false);
+});
+
+scenario("an operator's seek into the exported log counts, although no new message has arrived", async (sim) => {
+  const { cluster, admin, consume, produce, failOver, expectHandled } = await start(sim, 0);
+  await consume();
+  const { send } = await produce();
+  await send("kept", 3);
+  await cluster.moveTopic(topic, 2);
+  await send("old", 5);
+  await failOver();
+  await sim.sleep(10_000);
+  await admin.subscriptions.seek(topic, "billing", "beginning");
+  await expectHandled(texts("kept", 3));
+});
+
+scenario("a move that follows a repair does not seek again", async (sim) => {
+  const { cluster, publish, consume, failOver, expectHandled, seeks } = await start(sim, 7);
+  await consume();
+  await publish("old", 30);
+  await failOver();
+  await sim.sleep(5_000);
+  await cluster.moveTopic(topic, cluster.topics()[0]?.owner === 0 ? 2 : 0);
+  await sim.sleep(5_000);
+  await publish("new", 3);
+  await expectHandled(texts("new", 3));
+  expect(seeks()).toBe(1);
+});
+
+scenario("a repair keeps the subscription's type, policy and window", async (sim) => {
+  const { admin, publish, consume, failOver, expectHandled } = await start(sim, 7);
+  await consume({ type: "key-shared" });
+  await admin.subscriptions.setFailurePolicy(topic, "billing", { ackTimeoutMs: 90_000 });
+  await admin.subscriptions.setWindow(topic, "billing", 50);
+  await publish("old", 30);
+  await failOver();
+  await sim.sleep(5_000);
+  await publish("new", 3);
+  await expectHandled(texts("new", 3));
+  expect(await admin.subscriptions.failurePolicy(topic, "billing")).toMatchObject({ ackTimeoutMs: 90_000 });
+  expect(await admin.subscriptions.window(topic, "billing")).toBe(50);
+});
+
+scenario("a seek that fails is repeated", async (sim) => {
+  const { cluster, publish, consume, failOver, expectHandled } = await start(sim, 7);
+  await consume();
+  await publish("old", 30);
+  cluster.fault({ rpc: "SeekSubscription", code: 13 });
+  await failOver();
+  await sim.sleep(5_000);
+  await publish("new", 3);
+  await expectHandled(texts("new", 3));
+});
+
+scenario("the repair uses the admin option", async (sim) => {
+  const { handled, publish, failOver, expectHandled } = await start(sim, 7);
+  const app = sim.spawn();
+  const calls = new Set<string>();
+  const danube = app.connect({
+    interceptors: [
+      (next) => (request) => {
+        calls.add(request.method.name);
+        return next(request);
+      },
+    ],
+  });
+  const orders = await danube.subscribe({ topic, subscription: "billing", admin: app.connectAdmin() });
+  void orders.run(({ text }) => void handled.push(text()));
+  await publish("old", 30);
+  await failOver();
+  await sim.sleep(5_000);
+  await publish("new", 3);
+  await expectHandled(texts("new", 3));
+  expect([calls.has("Subscribe"), calls.has("SeekSubscription")]).toEqual([true, false]);
+});
