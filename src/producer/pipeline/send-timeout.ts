@@ -7,7 +7,7 @@ import type { QueueEntry } from "./queue-entry.ts";
 /** How to keep the queue short, for each ordering mode. */
 const backlogFixes: Readonly<Record<Order, string>> = {
   partition:
-    'the default ordering allows only one message per round trip; on a reliable topic whose brokers run with TOKIO_WORKER_THREADS=1, set "order" to "key" or "none" (non-reliable topics drop concurrent messages; see docs/publishing.md#ordering)',
+    'the default ordering allows only one message per round trip; on a reliable topic, and if Danube runs with TOKIO_WORKER_THREADS=1, set "order" to "key" or "none" (non-reliable topics drop concurrent messages; see docs/publishing.md#ordering)',
   key: 'with "order" set to "key", each key allows only one message per round trip; use more keys or raise "maxInFlight"',
   none: '"order" is already "none"; raise "maxInFlight" or add partitions',
 };
