@@ -71,8 +71,9 @@ export function ensureSubscription(
   /** Resolves with `undefined` if the subscription exists, and only one of its consumers can load it correctly. */
   async function chooseType(owner: Owner): Promise<WireType | undefined> {
     // After a restart or a move, the first consumer sets the type again.
-    const chosen = type ?? (await findStoredType(cluster, owner, subscription, queryTimeoutMs, signal)) ?? "shared";
-    if (chosen === "untyped" || chosen === "missing" || chosen === "unread") {
+    const chosen =
+      type ?? (await findStoredType(cluster, owner, subscription, { timeoutMs: queryTimeoutMs, signal })) ?? "shared";
+    if (chosen === "untyped" || chosen === "missing") {
       return chosen === "untyped" ? undefined : WireType.Shared;
     }
     // A consumer that cannot be closed stays for 30 s, and an exclusive subscription would reject every other one. A

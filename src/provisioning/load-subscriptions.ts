@@ -83,11 +83,12 @@ export async function loadSubscriptions(
     if (!stored) {
       return [{ name, type: spec?.type ?? "shared" }];
     }
-    const found = await findStoredType(cluster, owner, name, optionalTimeoutMs(), signal);
+    const options = { timeoutMs: optionalTimeoutMs(), signal, trustsDefaultPolicy: true };
+    const found = await findStoredType(cluster, owner, name, options);
     // The setup has created a listed subscription, so it exists for as long as brokers list it.
     const listedType = stored.includes(listedNameOf(name)) ? spec?.type : undefined;
     const isInconclusive = found === undefined || found === "missing" || found === "untyped";
-    const type = isInconclusive ? listedType : found === "unread" ? "exclusive" : found;
+    const type = isInconclusive ? listedType : found;
     return type ? [{ name, type }] : [];
   }
 

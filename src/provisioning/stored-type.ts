@@ -17,19 +17,27 @@ import { type SubscriptionType, subscriptionTypes, wireTypes } from "../wire/sub
  * What brokers have stored about a subscription. They report the type exclusive like no type at all, so that one is
  * inferred from the failure policy and the cursor, which every Subscribe stores. A cursor at offset 0 reads like none.
  *
- * - `"unread"`: it has the policy that a Subscribe stores, so it is exclusive, and has acknowledged nothing.
  * - `"untyped"`: it has only a cursor, which a seek has created.
  * - `"missing"`: nothing shows that it exists. An administrator may have set its policy in advance.
  */
-export type StoredType = SubscriptionType | "unread" | "untyped" | "missing";
+export type StoredType = SubscriptionType | "untyped" | "missing";
+
+interface StoredTypeOptions {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+  /**
+   * Whether the policy that a Subscribe stores proves an exclusive subscription without a cursor. A caller that is to
+   * create the subscription does not rely on that, because an administrator can set the same policy in advance.
+   */
+  readonly trustsDefaultPolicy?: boolean;
+}
 
 /** Returns the type that a subscription had before its owner unloaded it, or `undefined` without the admin API. */
 export async function findStoredType(
   { brokers, attemptTimeoutMs }: Cluster,
   { target, topic }: Owner,
   subscription: string,
-  timeoutMs: number,
-  signal: AbortSignal,
+  { timeoutMs, signal, trustsDefaultPolicy }: StoredTypeOptions,
 ): Promise<StoredType | undefined> {
   const limits = { timeoutMs: Math.min(attemptTimeoutMs, timeoutMs), signal, isOptional: true };
   const query: RpcInvoker = async (rpc, request) => {
@@ -49,13 +57,15 @@ export async function findStoredType(
     if (type !== "exclusive") {
       return type;
     }
-    const hasCursor = await hasListedCursor(query, topic, subscription);
-    if (!failurePolicy || !(hasCursor || isDefaultPolicy(failurePolicy, topic))) {
-      return hasCursor ? "untyped" : "missing";
+    const hasSubscribed = trustsDefaultPolicy && failurePolicy && isDefaultPolicy(failurePolicy, topic);
+    if (!hasSubscribed && !(await hasListedCursor(query, topic, subscription))) {
+      return "missing";
+    }
+    if (!failurePolicy) {
+      return "untyped";
     }
     // An added partition gets a cursor and a policy, but no type; see copy-subscriptions.ts.
-    const first = partitionIndexOf(topic) ? (await fetchRecord(partitionName(withoutPartition(topic), 0))).type : type;
-    return first === "exclusive" && !hasCursor ? "unread" : first;
+    return partitionIndexOf(topic) ? (await fetchRecord(partitionName(withoutPartition(topic), 0))).type : type;
   } catch {
     return undefined;
   }
