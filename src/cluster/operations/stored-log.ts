@@ -44,6 +44,11 @@ export async function fetchStoredRange(query: RpcInvoker, name: string): Promise
   }
 }
 
+/** Whether `end` is wrong, because the newest message has come from the write buffer, which reports every offset as 0. */
+export function lacksOffsets({ end, first, firstAt, lastAt }: StoredRange): boolean {
+  return end > 0 && end <= first + 1 && firstAt !== lastAt;
+}
+
 /** Reads between one and `count` messages. The log must have a message at `offset` or later. */
 export async function readStoredMessages(
   query: RpcInvoker,

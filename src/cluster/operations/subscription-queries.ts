@@ -5,7 +5,7 @@ import type { RpcInvoker } from "../../wire/rpc.ts";
 import type { BrokerClient, CallOptions } from "../connections/broker-client.ts";
 import type { Target } from "../connections/connection-pool.ts";
 import { checkLoaded } from "./log-queries.ts";
-import { fetchStoredRange, type StoredRange } from "./stored-log.ts";
+import { fetchStoredRange, lacksOffsets, type StoredRange } from "./stored-log.ts";
 import { hasConsumers, toDiagnosis } from "./topic-admin.ts";
 
 /** Statuses that mean a proxy does not route a query, or the client lacks the ManageTopic permission. */
@@ -35,6 +35,7 @@ export async function hasConnectedConsumer(
   return response && hasConsumers(toDiagnosis(response, subscription), ownCount);
 }
 
+/** `end` is infinite if the log has messages, but the broker does not report their offsets. */
 export interface SubscriptionPosition extends Pick<StoredRange, "end" | "firstAt"> {
   backlog: number | undefined;
 }
@@ -57,9 +58,10 @@ export async function fetchPosition(
   if (!responses) {
     return undefined;
   }
-  const [{ end, firstAt }, response] = responses;
+  const [range, response] = responses;
+  const end = lacksOffsets(range) ? Number.POSITIVE_INFINITY : range.end;
   const { status, backlog } = toDiagnosis(response, subscription);
-  return { end, firstAt, backlog: status === "unknown" ? undefined : backlog };
+  return { end, firstAt: range.firstAt, backlog: status === "unknown" ? undefined : backlog };
 }
 
 /**

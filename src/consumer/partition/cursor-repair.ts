@@ -86,7 +86,8 @@ class Repair {
     const range = await this.#calls.range();
     const end = range && endOf(range, this.#exported);
     if (!range || end === undefined) {
-      return undefined;
+      // The end of an exported log can be read from the write buffer, which would also have restored the rest.
+      return range && position.offset < exportedEnd ? intact : undefined;
     }
     if (position.offset < exportedEnd) {
       return this.#withoutWitness(end, exportedEnd);

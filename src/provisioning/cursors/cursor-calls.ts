@@ -4,7 +4,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { callOptionalAdmin, isAdminCallRefused } from "../../cluster/operations/optional-admin.ts";
 import { awaitOptional, optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
-import { fetchStoredRange, type StoredRange } from "../../cluster/operations/stored-log.ts";
+import { fetchStoredRange, lacksOffsets, type StoredRange } from "../../cluster/operations/stored-log.ts";
 import { type BrokerDiagnosis, toDiagnosis } from "../../cluster/operations/topic-admin.ts";
 import { DanubeError } from "../../errors.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
@@ -98,8 +98,9 @@ export function isRecent(exported: ExportedLog | undefined): boolean {
  * Returns the offset of the next message, or `undefined` if the response is ambiguous. A broker that cannot read the
  * newest message in time, which then is an exported one, reports the oldest instead.
  */
-export function endOf({ first, end }: StoredRange, exported: ExportedLog | undefined): number | undefined {
-  return exported ? Math.max(end, exported.end) : end === first + 1 ? undefined : end;
+export function endOf(range: StoredRange, exported: ExportedLog | undefined): number | undefined {
+  const isAmbiguous = lacksOffsets(range) || (!exported && range.end === range.first + 1);
+  return isAmbiguous ? undefined : Math.max(range.end, exported?.end ?? 0);
 }
 
 /**
