@@ -170,3 +170,21 @@ scenario.each(["function", "admin"])("%s: concurrent replays to one topic take t
   expect(await sim.until(() => cluster.messages(topic).length === 15, 15_000)).toBeGreaterThanOrEqual(10_000);
   await Promise.all(replays);
 });
+
+scenario("dead letters stay readable on a broker that disorders concurrent sends", async (sim) => {
+  const { cluster, danube } = await setUp(sim, { faults: ["concurrent-sends-disorder-log"] });
+  await cluster.createTopic(topic);
+  const names = ["billing", "mail"];
+  const subscriptions = await Promise.all(
+    names.map((subscription) => danube.subscribe({ topic, subscription, deadLetter })),
+  );
+  for (let i = 0; i < 10; i++) {
+    await cluster.publish(topic, `order ${i}`, { key: `${i}` });
+  }
+  await Promise.all(subscriptions.map(({ run }) => run(...failAll(10))));
+  // A restart empties the cache, so that readers depend on the log's file.
+  await cluster.kill(0);
+  await cluster.restart(0);
+  const letters = await danube.subscribe({ topic: deadLetter, subscription: "dead-letters" });
+  expect(await letters.run(() => {}, { limit: 20, forMs: 10_000 })).toMatchObject({ handled: 20 });
+});
