@@ -17,6 +17,8 @@ import type { LogPosition } from "./log-position.ts";
  * have come and gone, or an operator may have moved the cursor.
  */
 const untouchedMs = 10_000;
+/** Covers the rounding of an export's time, and a health check that overlaps the export. */
+const exportMarginMs = 2_000;
 /** Between its exported end and this many messages before its head, a new owner's log cannot be read. */
 const cachedMessages = 1_024;
 
@@ -27,6 +29,8 @@ export interface OwnerChange {
   readonly isFailover: boolean;
   /** The offset is -1 unless the session has received a message from the log of the former owner. */
   readonly position: Pick<LogPosition, "offset" | "publishTime" | "oldLogTime">;
+  /** When the former owner last confirmed the consumer, in milliseconds since the epoch, or infinity if it never has. */
+  readonly servedAt: number;
   /** Returns the longest time for which the broker can have owned the topic. */
   maxTenureMs(): number;
 }
@@ -159,7 +163,9 @@ class Repair {
   async #withoutWitness(end: number, start: number): Promise<CursorCheck | undefined> {
     const { options, isStandby } = this.#session;
     const hasReceivedAll = isSingleConsumer(options.type) && !isStandby && this.#change.position.offset >= 0;
-    if (hasReceivedAll || isRecent(this.#exported) || !this.#isUntouched()) {
+    // A broker that shuts down exports its logs, however long the cluster then needs to assign them.
+    const isComplete = isRecent(this.#exported) || (this.#exported?.at ?? 0) + exportMarginMs > this.#change.servedAt;
+    if (hasReceivedAll || isComplete || !this.#isUntouched()) {
       return intact;
     }
     const diagnosis = await this.#diagnose();

@@ -66,7 +66,8 @@ export class NewOwnerCheck {
     }
     const position = { offset: isOutdated ? -1 : offset, publishTime, oldLogTime };
     const maxTenureMs = () => Math.min(cursors.maxTenureMs(owner), now() - this.#servedAt);
-    const change = { owner, isFailover, position, maxTenureMs };
+    const servedAt = Number.isFinite(this.#servedAt) ? Date.now() - (now() - this.#servedAt) : Number.POSITIVE_INFINITY;
+    const change = { owner, isFailover, position, servedAt, maxTenureMs };
     // Within a client, no seek overlaps a Subscribe.
     const check = await this.#membership.withLock(signal, () =>
       repairCursor(this.#session, cursors.calls(signal), change, signal),

@@ -312,6 +312,22 @@ scenario("an operator's seek into the exported log counts, although no new messa
   await expectHandled(texts("kept", 3));
 });
 
+scenario("no consumer seeks if its broker has handed the topic over before a long outage", async (sim) => {
+  const { cluster, publish, consume, seeks } = await start(sim, 0);
+  const { app } = await consume({ type: "shared" });
+  await publish("old", 30);
+  await sim.sleep(5_000);
+  const endOutage = cluster.fault({ rpc: "TopicLookup", code: 5, times: 1e9 });
+  await delayed(app, async () => {
+    await cluster.moveTopic(topic, 2);
+    await cluster.kill(1);
+  });
+  await sim.sleep(failoverMs);
+  endOutage();
+  await sim.sleep(10_000);
+  expect([seeks(), app.warnings("BACKLOG_SUSPECT")]).toEqual([0, []]);
+});
+
 scenario("a move that follows a repair does not seek again", async (sim) => {
   const { cluster, publish, consume, failOver, expectHandled, seeks } = await start(sim, 7);
   await consume();
