@@ -8,7 +8,7 @@ import type { Simulation } from "../harness/simulation.ts";
 
 // test/stress/soak/failover.ts runs the same drill on a real cluster.
 
-async function drill(sim: Simulation, faults: readonly BrokerFault[], mayStall: boolean) {
+async function drill(sim: Simulation, faults: readonly BrokerFault[]) {
   const cluster = await sim.startCluster({ brokers: 3, faults, failoverMs: 30_000 });
   // The latency keeps the warm-up near its minimum number of orders.
   const pipeline = await startPipeline({
@@ -19,7 +19,6 @@ async function drill(sim: Simulation, faults: readonly BrokerFault[], mayStall: 
   const result = await runDrill(pipeline, {
     urls: cluster.urls,
     disrupt: (action, i) => cluster[action](i),
-    mayStall,
     now: () => sim.now(),
     sleep: (ms) => sim.sleep(ms),
     log: (line) => log.push(line),
@@ -30,15 +29,14 @@ async function drill(sim: Simulation, faults: readonly BrokerFault[], mayStall: 
 scenario("an order pipeline recovers from a crash and a restart of brokers that keep their logs", async (sim) => {
   const { result, log } = await drill(
     sim,
-    allBugs.filter((bug) => bug !== "killed-broker-loses-log"),
-    false,
+    // A restart soon after the failover resumes at a cursor in the log of the former owner.
+    allBugs.filter((bug) => bug !== "killed-broker-loses-log" && bug !== "restart-hides-moved-log"),
   );
   expect(result, log).toEqual({ passed: 2, findings: [] });
 });
 
-scenario("an order pipeline reports that a failover has left its cursors past the end of the log", async (sim) => {
-  const { cluster, result, log } = await drill(sim, allBugs, true);
-  expect(result, log).toEqual({ passed: 1, findings: [] });
-  expect(log).toMatch(/not recovered: subscription billing .* may be losing messages/);
-  expect(cluster.losses).not.toEqual([]);
+scenario("an order pipeline recovers from a failover that loses its logs", async (sim) => {
+  const { cluster, result, log } = await drill(sim, allBugs);
+  expect(result, log).toEqual({ passed: 2, findings: [] });
+  expect(cluster.calls("SeekSubscription")).toBeGreaterThan(0);
 });
