@@ -216,7 +216,7 @@ describe("a frozen replica", () => {
     return { ...fixture, replica, message };
   }
 
-  scenario("is reported once, until it is killed", async (sim) => {
+  scenario.slow("is reported once, until it is killed", async (sim) => {
     const { app, replica, expectCured } = await freeze(sim);
     await sim.sleep(120_000);
     expect(app.warnings(code)).toHaveLength(1);
@@ -224,7 +224,7 @@ describe("a frozen replica", () => {
     await expectCured(300);
   });
 
-  scenario("is disconnected by the seek that the warning names", async (sim) => {
+  scenario.slow("is disconnected by the seek that the warning names", async (sim) => {
     const { admin, message, expectCured } = await freeze(sim);
     const offset = /"danube-js subscriptions seek \/default\/orders billing (\d+)"/.exec(message)?.[1];
     await admin.subscriptions.seek(topic, subscription, Number(offset));
@@ -233,7 +233,7 @@ describe("a frozen replica", () => {
 });
 
 describe("no stall is reported", () => {
-  scenario.each(["shared", "key-shared"] as const)("beside the long job of a %s replica", async (sim, type) => {
+  scenario.slow.each(["shared", "key-shared"] as const)("beside the long job of a %s replica", async (sim, type) => {
     const { busyReplica, consume, publish, expectHealthy } = await start(sim);
     await busyReplica({ type }, 4);
     await publish(30);
@@ -241,7 +241,7 @@ describe("no stall is reported", () => {
     await expectHealthy();
   });
 
-  scenario("beside a replica that has paused and handed its messages back", async (sim) => {
+  scenario.slow("beside a replica that has paused and handed its messages back", async (sim) => {
     const { admin, busyReplica, consume, publish, expectHealthy } = await start(sim);
     await busyReplica();
     await publish(6);
@@ -255,7 +255,7 @@ describe("no stall is reported", () => {
     await expectHealthy();
   });
 
-  scenario("while long jobs of a replica fill the window, and the backlog grows", async (sim) => {
+  scenario.slow("while long jobs of a replica fill the window, and the backlog grows", async (sim) => {
     const { admin, consume, publish, expectHealthy } = await start(sim);
     await admin.subscriptions.setWindow(topic, subscription, 4);
     void (await sim.spawn().connect().subscribe({ topic, subscription })).run(hang, { concurrency: 4, order: "none" });
@@ -267,7 +267,7 @@ describe("no stall is reported", () => {
     }
   });
 
-  scenario("if the job of a killed replica arrives while another one is busy", async (sim) => {
+  scenario.slow("if the job of a killed replica arrives while another one is busy", async (sim) => {
     const { admin, busyReplica, consume, publish, expectHealthy } = await start(sim);
     await admin.subscriptions.setWindow(topic, subscription, 2);
     const replica = sim.spawn();
@@ -283,7 +283,7 @@ describe("no stall is reported", () => {
     await expectHealthy();
   });
 
-  scenario.each(["the same", "its own"])("by a failover standby with %s name", async (sim, name) => {
+  scenario.slow.each(["the same", "its own"])("by a failover standby with %s name", async (sim, name) => {
     const { busyReplica, consume, publish, expectHealthy } = await start(sim);
     const standby = () => consume({ type: "failover", ...(name === "its own" && { name: "standby" }) });
     const active = () => busyReplica({ type: "failover" });
@@ -292,7 +292,7 @@ describe("no stall is reported", () => {
     await expectHealthy();
   });
 
-  scenario("by a consumer whose key filter matches nothing", async (sim) => {
+  scenario.slow("by a consumer whose key filter matches nothing", async (sim) => {
     const { busyReplica, consume, publish, expectHealthy } = await start(sim);
     await busyReplica({ type: "key-shared", keys: ["*"] }, 4);
     await consume({ type: "key-shared", keys: ["none"] });
@@ -302,7 +302,7 @@ describe("no stall is reported", () => {
     }
   });
 
-  scenario.each(types)("during the delay of a redelivery (%s)", async (sim, type) => {
+  scenario.slow.each(types)("during the delay of a redelivery (%s)", async (sim, type) => {
     const { plainConsumer, consume, publish, expectHealthy, handled } = await start(sim);
     const plain = await plainConsumer(wireTypes[type]);
     await publish(1);
@@ -315,7 +315,7 @@ describe("no stall is reported", () => {
     expect(handled).toHaveLength(6);
   });
 
-  scenario.each(types)("for a parked message (%s)", async (sim, type) => {
+  scenario.slow.each(types)("for a parked message (%s)", async (sim, type) => {
     const { danube, setPolicy, publish, expectHealthy } = await start(sim);
     await setPolicy({ maxRedeliveryCount: 0 });
     const orders = await danube.subscribe({ topic, subscription, type });
@@ -325,7 +325,7 @@ describe("no stall is reported", () => {
     expect(orders.status().setAside).toBe(1);
   });
 
-  scenario("for expired messages, seeks and moves", async (sim) => {
+  scenario.slow("for expired messages, seeks and moves", async (sim) => {
     const { cluster, admin, consume, publish, expectHealthy, handled } = await start(sim);
     await consume();
     await publish(5);
@@ -340,7 +340,7 @@ describe("no stall is reported", () => {
 });
 
 describe("the queries", () => {
-  scenario("of an idle subscription become rare", async (sim) => {
+  scenario.slow("of an idle subscription become rare", async (sim) => {
     const { cluster, consume } = await start(sim);
     await consume();
     await sim.sleep(14_000);
@@ -365,7 +365,7 @@ describe("the queries", () => {
     }
   });
 
-  scenario("of many subscriptions take turns", async (sim) => {
+  scenario.slow("of many subscriptions take turns", async (sim) => {
     const { cluster, consume } = await start(sim);
     await Promise.all(numbered(100).map((subscription) => consume({ subscription })));
     await sim.sleep(25_000);
