@@ -3,6 +3,16 @@ import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { maxWindow } from "../../wire/window.ts";
 import { offsetOf } from "../delivery.ts";
 
+/** Includes both bounds. */
+export interface OffsetRange {
+  readonly min: number;
+  readonly max: number;
+}
+
+export function isInRange(offset: number, { min, max }: OffsetRange): boolean {
+  return min <= offset && offset <= max;
+}
+
 /** What a consumer has received since the broker last repeated its unacknowledged messages. */
 export class ReceivedOffsets {
   highest = -1;
@@ -28,12 +38,13 @@ export class ReceivedOffsets {
     }
   }
 
-  spans(offset: number): boolean {
-    return this.#lowest <= offset && offset <= this.highest;
+  overlaps({ min, max }: OffsetRange): boolean {
+    return this.#lowest <= max && min <= this.highest;
   }
 
-  /** Returns 0 for a message that is not known to have been received. */
-  deliveryCountOf(offset: number, isOnlyConsumer: boolean): number {
-    return this.#counts?.get(offset) ?? (isOnlyConsumer && this.spans(offset) ? 1 : 0);
+  /** Returns the highest delivery count in the range, or 0 if none of its messages is known to have been received. */
+  deliveryCountOf(range: OffsetRange, isOnlyConsumer: boolean): number {
+    const counts = [...(this.#counts ?? [])].flatMap(([offset, count]) => (isInRange(offset, range) ? count : []));
+    return Math.max(isOnlyConsumer && this.overlaps(range) ? 1 : 0, ...counts);
   }
 }

@@ -6,11 +6,13 @@ import type { BrokerDiagnosis } from "../../cluster/operations/topic-admin.ts";
 import type { StallCause } from "../../events.ts";
 import { isSingleConsumer, type SubscriptionType } from "../../wire/subscription-type.ts";
 import { defaultWindow } from "../../wire/window.ts";
-import type { ReceivedOffsets } from "./received-offsets.ts";
+import { isInRange, type OffsetRange, type ReceivedOffsets } from "./received-offsets.ts";
 
 /** The state of a subscription at one moment of a consumer's wait. */
 export interface Sample extends BrokerDiagnosis {
-  /** The end of the log. It is read separately, so an earlier sample reads it afterwards, and a later one before. */
+  /** The end of the log before the diagnosis, or 0 if it was not read. Sends can arrive between the calls. */
+  readonly endBefore: number;
+  /** The end of the log after the diagnosis. */
   readonly end: number;
 }
 
@@ -36,11 +38,17 @@ export function isDispatcherBlocked({ suggestions }: BrokerDiagnosis): boolean {
 }
 
 /**
- * Returns the offset of the oldest unacknowledged message. A blocked dispatcher has yet to process the latest
- * acknowledgements, so the result is then that of the next message to deliver.
+ * Returns the range in which the oldest unacknowledged message lies. A blocked dispatcher has yet to process the latest
+ * acknowledgements, so the range is then that of the next message to deliver.
  */
-export function cursorOf(sample: Sample, received: ReceivedOffsets): number {
-  return Math.max(sample.end - sample.backlog, isDispatcherBlocked(sample) ? received.highest + 1 : 0);
+function cursorOf(sample: Sample, received: ReceivedOffsets): OffsetRange {
+  const least = isDispatcherBlocked(sample) ? received.highest + 1 : 0;
+  return { min: Math.max(least, sample.endBefore - sample.backlog), max: Math.max(least, sample.end - sample.backlog) };
+}
+
+/** Returns the offset at which a stalled subscription has stopped, or an earlier one. */
+export function stoppedAt(sample: Sample, received: ReceivedOffsets): number {
+  return Math.max(cursorOf(sample, received).min, sample.open === 0 ? received.highest + 1 : 0);
 }
 
 /** Whether messages wait for connected consumers. A topic that has moved while it was empty has a backlog, but no log. */
@@ -60,8 +68,10 @@ export function suspectsOf(diagnosis: BrokerDiagnosis): StallCause[] {
 /** Returns the causes that fit, or none if the subscription may be healthy. */
 export async function findCauses(evidence: Evidence): Promise<StallCause[]> {
   const { type, earlier, later, received } = evidence;
-  const cursor = cursorOf(later, received);
-  if (!hasBacklog(later) || cursor >= later.end || cursor > cursorOf(earlier, received)) {
+  const { min, max } = cursorOf(later, received);
+  const cursor = { min, max: Math.min(max, cursorOf(earlier, received).max) };
+  // The range is empty if the cursor has advanced.
+  if (!hasBacklog(later) || cursor.min >= later.end || cursor.min > cursor.max) {
     return [];
   }
   // The broker does not tell a failover consumer that it keeps it waiting. The active one may just be slow.
@@ -73,7 +83,7 @@ export async function findCauses(evidence: Evidence): Promise<StallCause[]> {
   }
   if (!isDispatcherBlocked(later)) {
     // A cursor also stays behind for good at a message that the broker has skipped, while delivery continues.
-    return received.highest < cursor ? ["unreadable-log"] : [];
+    return received.highest < cursor.max ? ["unreadable-log"] : [];
   }
   if (mayBeStandby || !isDispatcherBlocked(earlier)) {
     return [];
@@ -81,14 +91,14 @@ export async function findCauses(evidence: Evidence): Promise<StallCause[]> {
   return isSingleConsumer(type) ? ["blocked-dispatcher"] : suspectsOf(later);
 }
 
-async function isBlockedByPolicy(evidence: Evidence, cursor: number): Promise<boolean> {
+async function isBlockedByPolicy(evidence: Evidence, cursor: OffsetRange): Promise<boolean> {
   const { type, later, received, parked, waitedMs } = evidence;
   const policy = later.open > parked.length ? await evidence.readPolicy() : undefined;
   if (policy?.poisonPolicy !== "block" || policy.maxRedeliveryCount > maxReachableRedeliveries) {
     return false;
   }
   const deliveryCount = received.deliveryCountOf(cursor, isSingleConsumer(type) || later.consumers === 1);
-  if (deliveryCount > policy.maxRedeliveryCount && !parked.includes(cursor)) {
+  if (deliveryCount > policy.maxRedeliveryCount && !parked.some((offset) => isInRange(offset, cursor))) {
     // This consumer had the last delivery, and the broker has ignored its acknowledgement.
     return true;
   }
@@ -97,18 +107,18 @@ async function isBlockedByPolicy(evidence: Evidence, cursor: number): Promise<bo
   }
   // A new stream repeats every message that is not exhausted, unless the subscription is key-shared.
   return isSingleConsumer(type)
-    ? !received.spans(cursor)
+    ? !received.overlaps(cursor)
     : later.consumers === 1 && waitedMs > policy.ackTimeoutMs + policy.maxRedeliveryDelayMs;
 }
 
 /** Whether a shared subscription keeps messages back. The messages in flight may be those of a paused replica. */
-async function isWithheld({ earlier, later, received, readWindow }: Evidence, cursor: number): Promise<boolean> {
-  const unseen = later.end - Math.max(cursor, received.highest + 1);
-  if (later.consumers === 1 && received.highestNew < cursor && unseen > later.open) {
+async function isWithheld({ earlier, later, received, readWindow }: Evidence, cursor: OffsetRange): Promise<boolean> {
+  const unseen = later.endBefore - Math.max(cursor.max, received.highest + 1);
+  if (later.consumers === 1 && received.highestNew < cursor.min && unseen > later.open) {
     return true;
   }
   // Brokers deal messages in turn while the window has room.
-  const hadTurn = later.end - earlier.end >= Math.max(earlier.consumers, later.consumers);
+  const hadTurn = later.endBefore - earlier.end >= Math.max(earlier.consumers, later.consumers);
   return hadTurn && Math.max(earlier.open, later.open) < ((await readWindow()) ?? 0);
 }
 

@@ -8,7 +8,14 @@ import { offsetOf } from "../delivery.ts";
 import type { SessionView, StallAccess } from "../partition/interfaces.ts";
 import { ReceivedOffsets } from "./received-offsets.ts";
 import { describeCauses } from "./stall-advice.ts";
-import { cursorOf, findCauses, hasBacklog, isDispatcherBlocked, isReplicaFrozen, type Sample } from "./stall-causes.ts";
+import {
+  findCauses,
+  hasBacklog,
+  isDispatcherBlocked,
+  isReplicaFrozen,
+  type Sample,
+  stoppedAt,
+} from "./stall-causes.ts";
 
 /** How long a consumer waits for a message before the first query. With the confirmation, a report takes 20 s. */
 const firstQueryMs = 15_000;
@@ -17,6 +24,7 @@ const confirmationMs = 5_000;
 const minIntervalMs = 60_000;
 const maxIntervalMs = 300_000;
 const stalledIntervalMs = 10_000;
+const retryMs = 10_000;
 /** How long a frozen replica needs to fill the window again after its messages have timed out. */
 const refillMs = 2_000;
 /** How long a redelivery counts as a sign of a frozen replica, and how long its report outlasts a message. */
@@ -92,14 +100,12 @@ export class StallCheck {
       const startedAt = now();
       void this.#session.closing
         .withSignal((signal) => this.#check(round, signal))
-        // RECEIVE_STALLED reports a broker that does not respond.
-        .catch(() => false)
-        .then((needsConfirmation) => {
-          this.#isChecking = false;
-          if (round === this.#round) {
-            this.#schedule(startedAt, needsConfirmation);
-          }
-        });
+        .then(
+          (needsConfirmation) => round === this.#round && this.#schedule(startedAt, needsConfirmation),
+          // RECEIVE_STALLED reports a broker that does not respond.
+          () => (this.#dueAt = Math.max(this.#dueAt, now() + retryMs)),
+        )
+        .finally(() => (this.#isChecking = false));
     }
   }
 
@@ -157,21 +163,20 @@ export class StallCheck {
     const { type, subscription } = this.#session.options;
     const calls = this.#access.calls(signal);
     const earlier = this.#sample;
-    const endBefore = earlier && (await readEnd(calls));
+    const endBefore = earlier || this.#beforeRedelivery ? await readEnd(calls) : 0;
     if (earlier && endBefore === earlier.end && isDispatcherBlocked(earlier) && (this.report || !hasBacklog(earlier))) {
       // Each query would stay in the dispatcher's queue, and a full queue blocks Subscribe. Only a send releases it.
       return false;
     }
     const diagnosis = await calls.diagnose(subscription);
     this.#access.shared.isRefused ||= !diagnosis;
-    const sample = diagnosis?.backlog ? { ...diagnosis, end: await readEnd(calls) } : undefined;
-    const later = sample && { ...sample, end: endBefore ?? sample.end };
-    const causes = later ? await this.#findCauses(earlier, later, signal) : [];
+    const sample = diagnosis?.backlog ? { ...diagnosis, endBefore, end: await readEnd(calls) } : undefined;
+    const causes = sample ? await this.#findCauses(earlier, sample, signal) : [];
     if (round !== this.#round || !this.#isWaiting()) {
       return false;
     }
     this.#sample = sample;
-    this.#stall = later && causes.length > 0 ? this.#createStall(causes, later) : undefined;
+    this.#stall = sample && causes.length > 0 ? this.#createStall(causes, sample) : undefined;
     if (!sample || !hasBacklog(sample) || causes.length > 0 || this.#isConfirming) {
       return false;
     }
@@ -216,7 +221,7 @@ export class StallCheck {
   #createStall(causes: StallCause[], sample: Sample): { report: StallReport; expiresAt: number } {
     const { topic, partition, topicName, subscription } = this.#session.options;
     const problem = `subscription ${subscription} on ${topicName} has a backlog of ${sample.backlog}, but the broker delivers nothing`;
-    const message = `${problem}; ${describeCauses(causes, topicName, subscription, cursorOf(sample, this.#received))}`;
+    const message = `${problem}; ${describeCauses(causes, topicName, subscription, stoppedAt(sample, this.#received))}`;
     const place = { topic, subscription, ...(partition !== undefined && { partition }) };
     // A restart of the process would not help, and neither would less traffic.
     const report: StallReport = { code: "SUBSCRIPTION_STALLED", level: "degraded", ...place, causes, message };

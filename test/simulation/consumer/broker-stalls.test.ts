@@ -114,6 +114,29 @@ describe("an unreadable log", () => {
     await expectCured(39);
   });
 
+  scenario.each([0, 30])("is reported under traffic and latency, after %i messages", async (sim, readable) => {
+    const { cluster, create, publish } = await start(sim, { brokers: 1 });
+    await create();
+    await publish(readable);
+    await Promise.all([cluster.publish(topic, "first"), cluster.publish(topic, "second")]);
+    await cluster.restart(0);
+    const app = sim.spawn({ rttMs: 200 });
+    void (await app.connect().subscribe({ topic, subscription })).run(() => {});
+    for (const end = sim.now() + reportMs; sim.now() < end; await sim.sleep(50)) {
+      await publish(1);
+    }
+    expect(app.warnings(code)).toMatchObject([{ message: expect.stringContaining(`billing ${readable + 1}"`) }]);
+  });
+
+  scenario("is reported soon after a query has failed", async (sim) => {
+    const { cluster, hideLog, consume, expectStall } = await start(sim);
+    await hideLog();
+    await consume();
+    await sim.sleep(5_000);
+    cluster.fault({ rpc: "ExplainConsumerStall", code: 13 });
+    await expectStall(["blocked-dispatcher"]);
+  });
+
   scenario("is reported once, without filling the queue of the blocked dispatcher", async (sim) => {
     const { cluster, app, hideLog, consume, expectStall } = await start(sim);
     await hideLog();

@@ -17,7 +17,7 @@ const blocked = { suggestions: ["The dispatcher did not report its window."] };
 
 function sampleOf(changes: Partial<Sample>): Sample {
   const diagnosis = { status: "backlogged_or_stalled", diagnosis: "", suggestions: [] };
-  return { ...diagnosis, consumers: 1, backlog: 20, open: 0, end: 100, ...changes };
+  return { ...diagnosis, consumers: 1, backlog: 20, open: 0, end: 100, endBefore: changes.end ?? 100, ...changes };
 }
 
 interface State extends Partial<Pick<Evidence, "type">> {
@@ -61,6 +61,8 @@ test.each<[string, State]>([
 
 test.each<[State, string[]]>([
   [{ received: 79 }, ["unreadable-log"]],
+  [{ received: 79, later: { endBefore: 110, backlog: 33, end: 118 } }, ["unreadable-log"]],
+  [{ both: { backlog: 100 }, later: { endBefore: 110, backlog: 113, end: 118 } }, ["unreadable-log"]],
   [{ both: { ...blocked, consumers: 2 } }, ["blocked-dispatcher", "frozen-replica"]],
   [{ type: "failover", both: { ...blocked, consumers: 2 }, received: 90 }, ["blocked-dispatcher"]],
   [{ both: { open: 1, consumers: 2 }, later: { end: 102, backlog: 22 } }, ["blocking-policy"]],
