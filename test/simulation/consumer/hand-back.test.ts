@@ -26,9 +26,9 @@ interface WorkerOptions extends RunOptions, Pick<SubscribeOptions, "name"> {
 /** A job's text is its name, optionally followed by its duration in seconds. */
 async function startQueue(sim: Simulation, { broker, policy, ...topicOptions }: QueueOptions = {}) {
   const cluster = await sim.startCluster(broker);
-  await cluster.createTopic(topic, topicOptions);
   const operator = sim.spawn();
-  const producer = await operator.connect().createProducer({ topic });
+  // The producer of an existing topic would look for its subscriptions with a Nack, which these tests count.
+  const producer = await operator.connect().createProducer({ topic, dispatch: "reliable", ...topicOptions });
   const admin = operator.connectAdmin();
   await (policy && admin.subscriptions.setFailurePolicy(topic, subscription, policy));
   const started: string[] = [];
