@@ -58,6 +58,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     tokenOutage: () => undefined,
     pendingRenewal: () => undefined,
     waitForNewOwner: async () => undefined,
+    maxTenureMs: () => Number.POSITIVE_INFINITY,
     failovers: new Map(),
     currentRegistries: new Set(),
     refusedAdminCalls: new Map(),

@@ -35,7 +35,7 @@ export interface Arrival extends Failover {
 }
 
 /** The sends that one broker has acknowledged. */
-export interface AcknowledgedSends {
+interface AcknowledgedSends {
   count: number;
   /** The publish time of the latest one. */
   publishTime: number;

@@ -59,7 +59,7 @@ test("every program whose handler can hang has a handler timeout", () => {
   expect(unlimited.map(({ name }) => name)).toEqual([]);
 });
 
-test("the manual's roles let a requester delete its reply subscription, and manage no other topic", async () => {
+test("the manual's roles let services repair cursors and delete a reply subscription, and manage no other topic", async () => {
   const roles = new Map<string, string[]>();
   const bindings: { principal: string; roles: string[]; resource?: string }[] = [];
   const admin = {
@@ -68,5 +68,11 @@ test("the manual's roles let a requester delete its reply subscription, and mana
   };
   await new Function("admin", `return (async () => { ${codeWith("docs/production.md", "bindings.put(")} })()`)(admin);
   const managing = bindings.filter((binding) => binding.roles.some((name) => roles.get(name)?.includes("ManageTopic")));
-  expect(managing).toMatchObject([{ principal: "web", resource: "/shop/_replies" }]);
+  const partitionsFor = (principal: string) =>
+    [0, 1, 2].map((i) => ({ principal, resource: `/shop/orders-part-${i}` }));
+  expect(managing).toMatchObject([
+    ...partitionsFor("web"),
+    ...partitionsFor("billing"),
+    { principal: "web", resource: "/shop/_replies" },
+  ]);
 });
