@@ -23,7 +23,7 @@ export function describeCauses(
     "the broker cannot read the next message, because it has restarted since the topic moved, or because it stored concurrent sends out of order (prevent that with TOKIO_WORKER_THREADS=1)";
   const advice: Record<StallCause, string> = {
     "unreadable-log": `${unreadable}: ${reopen}`,
-    "blocked-dispatcher": `${unreadable}: first publish a message to ${topic}, because an unload would hang the broker until then, and then ${reopen}`,
+    "blocked-dispatcher": `unless the cluster's Raft leader hangs, ${unreadable}: first publish a message to ${topic}, because an unload would hang the broker until then, and then ${reopen}`,
     "blocking-policy": `a message has used up its deliveries, and the failure policy blocks: run "${shellCommand("danube-js subscriptions policy", [topic, subscription], `--redeliveries ${ampleRedeliveries}`)}"`,
     "frozen-replica": `a replica is frozen, or its machine has disappeared: kill its process, or disconnect it with "${seekCommand(topic, subscription, cursor ?? "OFFSET")}", which repeats the messages from that offset on`,
   };

@@ -10,9 +10,9 @@ import { isInRange, type OffsetRange, type ReceivedOffsets } from "./received-of
 
 /** The state of a subscription at one moment of a consumer's wait. */
 export interface Sample extends BrokerDiagnosis {
-  /** The end of the log before the diagnosis, or 0 if it was not read. Sends can arrive between the calls. */
+  /** The end of the log before the diagnosis, or 0 if it is unknown. Sends can arrive between the calls. */
   readonly endBefore: number;
-  /** The end of the log after the diagnosis. */
+  /** The end of the log after the diagnosis, or infinity if it is unknown. */
   readonly end: number;
 }
 
@@ -46,9 +46,10 @@ function cursorOf(sample: Sample, received: ReceivedOffsets): OffsetRange {
   return { min: Math.max(least, sample.endBefore - sample.backlog), max: Math.max(least, sample.end - sample.backlog) };
 }
 
-/** Returns the offset at which a stalled subscription has stopped, or an earlier one. */
-export function stoppedAt(sample: Sample, received: ReceivedOffsets): number {
-  return Math.max(cursorOf(sample, received).min, sample.open === 0 ? received.highest + 1 : 0);
+/** Returns the offset at which a stalled subscription has stopped, or a slightly earlier one. */
+export function stoppedAt(sample: Sample, received: ReceivedOffsets): number | undefined {
+  const next = sample.open === 0 ? received.highest + 1 : 0;
+  return sample.endBefore > 0 || next > 0 ? Math.max(cursorOf(sample, received).min, next) : undefined;
 }
 
 /** Whether messages wait for connected consumers. A topic that has moved while it was empty has a backlog, but no log. */
@@ -72,6 +73,11 @@ export async function findCauses(evidence: Evidence): Promise<StallCause[]> {
   const cursor = { min, max: Math.min(max, cursorOf(earlier, received).max) };
   // The range is empty if the cursor has advanced.
   if (!hasBacklog(later) || cursor.min >= later.end || cursor.min > cursor.max) {
+    return [];
+  }
+  // Without the cursor, only the backlog shows progress. A single message may just have been appended.
+  const isCursorKnown = Number.isFinite(earlier.end) && later.endBefore > 0;
+  if (!isCursorKnown && (earlier.backlog < 2 || later.backlog < earlier.backlog)) {
     return [];
   }
   // The broker does not tell a failover consumer that it keeps it waiting. The active one may just be slow.
@@ -113,12 +119,12 @@ async function isBlockedByPolicy(evidence: Evidence, cursor: OffsetRange): Promi
 
 /** Whether a shared subscription keeps messages back. The messages in flight may be those of a paused replica. */
 async function isWithheld({ earlier, later, received, readWindow }: Evidence, cursor: OffsetRange): Promise<boolean> {
-  const unseen = later.endBefore - Math.max(cursor.max, received.highest + 1);
+  const unseen = later.backlog - Math.max(0, received.highest + 1 - cursor.min);
   if (later.consumers === 1 && received.highestNew < cursor.min && unseen > later.open) {
     return true;
   }
   // Brokers deal messages in turn while the window has room.
-  const hadTurn = later.endBefore - earlier.end >= Math.max(earlier.consumers, later.consumers);
+  const hadTurn = later.backlog - earlier.backlog >= Math.max(earlier.consumers, later.consumers);
   return hadTurn && Math.max(earlier.open, later.open) < ((await readWindow()) ?? 0);
 }
 

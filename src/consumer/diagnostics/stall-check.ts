@@ -1,4 +1,5 @@
 import type { StallReport } from "../../cluster/health/stall-monitor.ts";
+import { lacksOffsets, type StoredRange } from "../../cluster/operations/stored-log.ts";
 import type { BrokerDiagnosis } from "../../cluster/operations/topic-admin.ts";
 import type { StallCause } from "../../events.ts";
 import { now } from "../../lib/time.ts";
@@ -52,6 +53,8 @@ export class StallCheck {
   #isChecking = false;
   #isConfirming = false;
   #sample: Sample | undefined;
+  /** The log as it was after the latest diagnosis. */
+  #range: StoredRange | undefined;
   /** The sample from the wait that a redelivery has ended. */
   #beforeRedelivery: { sample: Sample; expiresAt: number } | undefined;
   #stall: { report: StallReport; expiresAt: number } | undefined;
@@ -163,14 +166,18 @@ export class StallCheck {
     const { type, subscription } = this.#session.options;
     const calls = this.#access.calls(signal);
     const earlier = this.#sample;
-    const endBefore = earlier || this.#beforeRedelivery ? await readEnd(calls) : 0;
-    if (earlier && endBefore === earlier.end && isDispatcherBlocked(earlier) && (this.report || !hasBacklog(earlier))) {
+    const before = earlier || this.#beforeRedelivery ? await readRange(calls) : undefined;
+    const isUnchanged =
+      before !== undefined && before.lastAt === this.#range?.lastAt && before.end === this.#range?.end;
+    if (earlier && isUnchanged && isDispatcherBlocked(earlier) && (this.report || !hasBacklog(earlier))) {
       // Each query would stay in the dispatcher's queue, and a full queue blocks Subscribe. Only a send releases it.
       return false;
     }
     const diagnosis = await calls.diagnose(subscription);
     this.#access.shared.isRefused ||= !diagnosis;
-    const sample = diagnosis?.backlog ? { ...diagnosis, endBefore, end: await readEnd(calls) } : undefined;
+    this.#range = diagnosis?.backlog ? await readRange(calls) : undefined;
+    const ends = { endBefore: endOf(before) ?? 0, end: endOf(this.#range) ?? Number.POSITIVE_INFINITY };
+    const sample = diagnosis?.backlog ? { ...diagnosis, ...ends } : undefined;
     const causes = sample ? await this.#findCauses(earlier, sample, signal) : [];
     if (round !== this.#round || !this.#isWaiting()) {
       return false;
@@ -229,6 +236,11 @@ export class StallCheck {
   }
 }
 
-async function readEnd(calls: CursorCalls): Promise<number> {
-  return (await calls.range())?.end ?? 0;
+/** If the oldest message is unreadable, the call fails whenever a message is published during it. */
+function readRange(calls: CursorCalls): Promise<StoredRange | undefined> {
+  return calls.range().catch(() => undefined);
+}
+
+function endOf(range: StoredRange | undefined): number | undefined {
+  return range && !lacksOffsets(range) ? range.end : undefined;
 }

@@ -128,6 +128,14 @@ describe("an unreadable log", () => {
     expect(app.warnings(code)).toMatchObject([{ message: expect.stringContaining(`billing ${readable + 1}"`) }]);
   });
 
+  scenario("is reported without an offset if the broker does not tell the end of its log", async (sim) => {
+    const { cluster, hideLog, consume, expectStall } = await start(sim);
+    await hideLog();
+    await consume();
+    cluster.fault({ rpc: "GetTopicTimeRange", code: 13, message: "wal live gap could not be repaired", times: 1_000 });
+    expect(await expectStall(["blocked-dispatcher"])).toContain('billing OFFSET"');
+  });
+
   scenario("is reported soon after a query has failed", async (sim) => {
     const { cluster, hideLog, consume, expectStall } = await start(sim);
     await hideLog();

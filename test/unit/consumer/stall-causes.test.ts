@@ -14,6 +14,7 @@ import type { DeliveredMessage } from "../../../src/wire/delivered-message.ts";
 // the others.
 
 const blocked = { suggestions: ["The dispatcher did not report its window."] };
+const withoutEnd = { endBefore: 0, end: Number.POSITIVE_INFINITY };
 
 function sampleOf(changes: Partial<Sample>): Sample {
   const diagnosis = { status: "backlogged_or_stalled", diagnosis: "", suggestions: [] };
@@ -49,6 +50,8 @@ test.each<[string, State]>([
   ["a topic that has moved while it was empty", { both: { ...blocked, backlog: 1, end: 0 } }],
   ["a cursor that stays at a skipped message", { received: 99 }],
   ["a stream that other replicas keep up with", { both: { backlog: 1 }, later: { end: 500 } }],
+  ["a single message in a log without a known end", { both: { ...withoutEnd, backlog: 1 } }],
+  ["a backlog that shrinks in a log without a known end", { both: withoutEnd, later: { backlog: 19 } }],
   ["a dispatcher that was slow once", { later: blocked }],
   ["a blocked dispatcher that has delivered everything", { both: blocked, received: 99 }],
   ["a standby of a consumer that reads slowly", { type: "failover", both: { ...blocked, consumers: 2 } }],
@@ -61,6 +64,8 @@ test.each<[string, State]>([
 
 test.each<[State, string[]]>([
   [{ received: 79 }, ["unreadable-log"]],
+  [{ both: withoutEnd }, ["unreadable-log"]],
+  [{ both: { ...withoutEnd, open: 1 } }, ["blocking-policy"]],
   [{ received: 79, later: { endBefore: 110, backlog: 33, end: 118 } }, ["unreadable-log"]],
   [{ both: { backlog: 100 }, later: { endBefore: 110, backlog: 113, end: 118 } }, ["unreadable-log"]],
   [{ both: { ...blocked, consumers: 2 } }, ["blocked-dispatcher", "frozen-replica"]],
