@@ -261,15 +261,14 @@ scenario("a consumer that starts during the outage gets the new messages", async
   await expectHandled(texts("new", 10));
 });
 
-scenario("a standby leaves the first Subscribe to the replica that can prove the loss", async (sim) => {
+scenario("a replica without messages leaves the first Subscribe to one that can prove the loss", async (sim) => {
   const { publish, consume, failOver, expectHandled } = await start(sim, 0);
-  const standby = await consume();
-  const active = await consume();
-  await sim.sleep(10_000);
+  const witness = await consume({ type: "shared" });
   await publish("old", 30);
-  await failOver(() => [standby, active].map(({ app }) => app.pause()));
-  await delayed(standby.app, () => publish("new", 10));
-  await delayed(active.app, () => sim.sleep(2_000));
+  const newcomer = await consume({ type: "shared" });
+  await failOver(() => [newcomer, witness].map(({ app }) => app.pause()));
+  await delayed(newcomer.app, () => publish("new", 10));
+  await delayed(witness.app, () => sim.sleep(2_000));
   await expectHandled(texts("new", 10));
 });
 
