@@ -147,7 +147,7 @@ scenario("waiting dead letters follow a topic that was recreated with other part
   const billing = await subscribe("billing");
   await publish(1);
   await billing.run(...failAll(1));
-  await admin.topics.delete(deadLetter, { force: true });
+  await admin.topics.delete(deadLetter);
   await admin.topics.create(deadLetter, { dispatch: "reliable", partitions: 2 });
   await publish(8);
   await billing.run(...failAll(8));

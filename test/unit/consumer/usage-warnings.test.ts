@@ -87,7 +87,7 @@ describe("timed warnings", () => {
     const options = { topic, deadLetter: "/default/dead" } as ResolvedSubscribeOptions;
     const createFakeProducer = async () => ({ send() {}, async close() {} }) as never;
     const producers = { create: async () => ({ producer: await createFakeProducer() }) } as never;
-    const letters = createTopicPublisher({ producers }, log, options, "/default/dead");
+    const letters = createTopicPublisher({ producers, cluster: {} as never }, log, options, "/default/dead");
     const send = async (count: number) => {
       for (let i = 0; i < count; i++) {
         await letters.publish(fakePartition().deliver(7), new Error("boom"), new AbortController().signal);
