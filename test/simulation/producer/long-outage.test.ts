@@ -69,8 +69,10 @@ scenario("the recovery ends with the last message", async (sim) => {
 scenario.slow.each(orders)("timed-out sends leave the heap during the outage: %s", async (sim, order) => {
   // Frequent retries fill the bounded history of events before the first measurement.
   const { traffic } = await startOutage(sim, { order, intervalMs: 20, bytes: 20_000, rttMs: 1 }, { backoff: () => 30 });
-  const before = heldBytesNow();
+  // Compiled code is on the heap too, and grows by 1.5 MB while the first scenario warms up.
+  await sim.sleep(12 * sendTimeoutMs);
+  const [before, failedBefore] = [heldBytesNow(), traffic.failed];
   await sim.sleep(18 * sendTimeoutMs);
-  expect(traffic.failed).toBeGreaterThan(1_800);
-  expect(heldBytesNow() - before).toBeLessThan(2_000_000);
+  expect(traffic.failed - failedBefore).toBeGreaterThan(1_700);
+  expect(heldBytesNow() - before).toBeLessThan(1_000_000);
 });
