@@ -19,6 +19,8 @@ import type { LogPosition } from "./log-position.ts";
 const untouchedMs = 10_000;
 /** Covers the rounding of an export's time, and a health check that overlaps the export. */
 const exportMarginMs = 2_000;
+/** A broker that shuts down without a quorum exports its logs, and then confirms its consumers until it exits. */
+const maxShutdownMs = 30_000;
 /** Between its exported end and this many messages before its head, a new owner's log cannot be read. */
 const cachedMessages = 1_024;
 
@@ -164,7 +166,9 @@ class Repair {
     const { options, isStandby } = this.#session;
     const hasReceivedAll = isSingleConsumer(options.type) && !isStandby && this.#change.position.offset >= 0;
     // A broker that shuts down exports its logs, however long the cluster then needs to assign them.
-    const isComplete = isRecent(this.#exported) || (this.#exported?.at ?? 0) + exportMarginMs > this.#change.servedAt;
+    // A session that was receiving messages would probably have received one of those after that export.
+    const marginMs = this.#change.position.offset >= 0 ? maxShutdownMs : exportMarginMs;
+    const isComplete = isRecent(this.#exported) || (this.#exported?.at ?? 0) + marginMs > this.#change.servedAt;
     if (hasReceivedAll || isComplete || !this.#isUntouched()) {
       return intact;
     }

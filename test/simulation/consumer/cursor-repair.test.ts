@@ -327,6 +327,17 @@ scenario("no consumer seeks if its broker has handed the topic over before a lon
   expect([seeks(), app.warnings("BACKLOG_SUSPECT")]).toEqual([0, []]);
 });
 
+scenario("a replica that has received only exported messages does not seek soon after the export", async (sim) => {
+  const { cluster, publish, consume, failOver, seeks } = await start(sim, 0);
+  await consume({ type: "shared" });
+  await publish("old", 30);
+  // To a consumer, this looks like a broker that exports its log and takes long to exit.
+  await cluster.moveTopic(topic, 2);
+  await failOver();
+  await sim.sleep(10_000);
+  expect(seeks()).toBe(0);
+});
+
 scenario("a move that follows a repair does not seek again", async (sim) => {
   const { cluster, publish, consume, failOver, expectHandled, seeks } = await start(sim, 7);
   await consume();
