@@ -1,6 +1,7 @@
 import { expect, test, vi } from "vitest";
 import type { Cluster } from "../../src/cluster/cluster.ts";
 import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
+import { OwnerChanges } from "../../src/cluster/routing/owner-changes.ts";
 import { epochOf } from "../../src/cluster/topics/subscription-epochs.ts";
 import { HandledIds } from "../../src/consumer/deduplication/handled-ids.ts";
 import type { Delivery } from "../../src/consumer/delivery.ts";
@@ -156,4 +157,14 @@ test("evicts the oldest send stall when there are more than 10,000, and does not
   const reported = monitor.stalls();
   monitor.close();
   expect([reported.length, reported[0]?.topic, warnings.length]).toEqual([10_000, "/default/t1", 1]);
+});
+
+test("does not take the owner of an evicted topic for a new one", () => {
+  const changes = new OwnerChanges();
+  for (const i of range(16_385)) {
+    changes.record(`${topic}-${i}`, "http://a:1", 0);
+    changes.record(`${topic}-${i}`, "http://b:1", 0);
+  }
+  const isAgeKnown = (i: number) => Number.isFinite(changes.maxTenureMs(`${topic}-${i}`, "http://b:1"));
+  expect([isAgeKnown(0), isAgeKnown(16_384)]).toEqual([false, true]);
 });

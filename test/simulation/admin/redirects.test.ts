@@ -93,6 +93,8 @@ scenario.each([
 scenario("a cycle of redirects ends with a retryable error", async (sim) => {
   const { cluster, app } = await start(sim);
   const admin = app.connectAdmin({ mapBrokerUrl: () => cluster.adminUrl });
+  // The producer checks the subscription's cursor after its first sends.
+  await sim.sleep(1_000);
   const callsBefore = cluster.calls("ExplainConsumerStall");
   await expect(admin.topics.peek(topic)).rejects.toMatchObject({
     ...failure("UNAVAILABLE", /is served by broker 2/),
