@@ -28,7 +28,9 @@ const replySubscriptionPattern = /^requester-[\da-f-]{36}/;
 export interface LoadOptions {
   /** The subscriptions that the producer lists. */
   readonly listed: readonly SubscriptionSpec[];
-  /** Whether those have just been loaded. */
+  /** Those of them that the producer has created or loaded before. Without a `type`, it has made them shared. */
+  readonly ownSubscriptions: readonly string[];
+  /** Whether the listed subscriptions have just been loaded. */
   readonly areListedLoaded: boolean;
   /** The result of ListSubscriptions, if the producer may call it. */
   readonly stored: readonly string[] | undefined;
@@ -60,7 +62,7 @@ export function selectSubscriptions({ listed, stored = [] }: Pick<LoadOptions, "
 export async function loadSubscriptions(
   cluster: Cluster,
   owner: Owner,
-  { listed, stored, areListedLoaded, consumerWaitMs, isUnattended, onUnattended }: LoadOptions,
+  { listed, ownSubscriptions, stored, areListedLoaded, consumerWaitMs, isUnattended, onUnattended }: LoadOptions,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { topic } = owner;
@@ -81,7 +83,8 @@ export async function loadSubscriptions(
   async function specify(name: string): Promise<SubscriptionSpec[]> {
     const spec = specs.get(name);
     if (!stored) {
-      return [{ name, type: spec?.type ?? "shared" }];
+      const type = spec?.type ?? (ownSubscriptions.includes(name) ? "shared" : undefined);
+      return type ? [{ name, type }] : [];
     }
     const options = { timeoutMs: optionalTimeoutMs(), signal, trustsDefaultPolicy: true };
     const found = await findStoredType(cluster, owner, name, options);

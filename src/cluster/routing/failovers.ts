@@ -28,8 +28,10 @@ export interface Arrival extends Failover {
   readonly isOwnerLost: boolean;
   /** What the former owner has acknowledged. */
   readonly acknowledged: AcknowledgedSends | undefined;
-  /** The listed subscriptions that the producer's setup has had to load, because they have had no consumer here. */
-  unattended?: string[];
+  /** The listed subscriptions whose cursors a failover before the producer's start may have left ahead of the log. */
+  suspects?: readonly string[] | undefined;
+  /** See {@link FailoverRecord.ownSubscriptions}. */
+  readonly ownSubscriptions: readonly string[];
   /** Which of the topic's subscriptions are known to be loaded. Unset until a producer has tried to load them. */
   loaded?: "all" | "some";
 }
@@ -53,6 +55,8 @@ export interface FailoverRecord {
   failures: { readonly since: number; readonly first: Disruption; latestAt: number; isBrokerLost: boolean } | undefined;
   latest: Failover | undefined;
   arrival?: Arrival | undefined;
+  /** The listed subscriptions that a setup has created or loaded itself, which has set their type. */
+  ownSubscriptions?: string[];
   /** What the broker at `brokerUrl` has acknowledged. */
   acknowledged?: AcknowledgedSends | undefined;
   /** The producer whose sends have been ending without a response, and the end of the first such send. */
@@ -148,9 +152,10 @@ export function recordCreation(record: FailoverRecord, producerId: bigint, owner
     record.latest = recovery;
   }
   if (record.producerId !== producerId) {
-    const { acknowledged } = record;
+    const { acknowledged, ownSubscriptions = [] } = record;
     const kind = classifyArrival(record, owner);
-    record.arrival = { ...recovery, owner, kind, isOwnerLost: failures?.isBrokerLost === true, acknowledged };
+    const isOwnerLost = failures?.isBrokerLost === true;
+    record.arrival = { ...recovery, owner, kind, isOwnerLost, acknowledged, ownSubscriptions };
     record.acknowledged = kind === "restart" ? acknowledged : undefined;
   }
   record.producerId = producerId;

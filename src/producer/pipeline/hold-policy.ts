@@ -47,7 +47,7 @@ export function holdForSubscriptions(
     return new FailoverHold(arrival, sender, endsAt());
   }
   const remainingMs = Math.max(0, recoveredAt + waitMs - now());
-  const holdsAll = waitMs > 0 || (arrival.unattended !== undefined && options.failoverHoldMs > 0);
+  const holdsAll = waitMs > 0 || (arrival.suspects !== undefined && options.failoverHoldMs > 0);
   const hold = new FailoverHold(arrival, sender, now() + remainingMs + maxLoadMs, holdsAll ? 0 : allowance);
   const { signal, end } = timeLimit(remainingMs + maxLoadMs, cluster.closed);
   const loading = prepareOwner(cluster, arrival, options, remainingMs, signal).then(({ areAllLoaded, finish }) => {

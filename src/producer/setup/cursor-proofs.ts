@@ -7,12 +7,22 @@ import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../
 const exportTimeErrorMs = 1_000;
 /** The default send timeout, by which a message can be older than those before it in the log. */
 const maxSendDelayMs = 60_000;
+/** A consumer that comes and goes also moves a cursor past a new message, so only a short absence is evidence. */
+const maxIdleAgeMs = 3_000;
 
 /** Subscriptions that had neither a consumer nor a backlog before the first send. */
 export interface IdleSubscriptions {
   readonly names: readonly string[];
   /** The end of the log at that time. */
   readonly end: number;
+  /** The Unix time, because the monotonic clock can stop while a process is suspended. */
+  readonly at: number;
+}
+
+/** Whether nothing has been written since the last export, as after a failover that has lost the rest of the log. */
+export async function endsAtExport(calls: CursorCalls): Promise<boolean> {
+  const [exported, range] = await Promise.all([calls.exported(), calls.range()]);
+  return exported !== undefined && range !== undefined && endOf(range, exported) === exported.end;
 }
 
 /** Whether the former owner has acknowledged a message after its last export. `undefined` means that this is unknown. */
@@ -63,13 +73,14 @@ export async function findIdle(
   exported: ExportedLog | undefined,
   candidates: readonly string[],
 ): Promise<IdleSubscriptions | undefined> {
+  const at = Date.now();
   const names = await filterAsync(candidates, async (name) => {
     const diagnosis = await calls.diagnose(name);
     return diagnosis?.status === "caught_up" && diagnosis.consumers === 0;
   });
   const range = names.length > 0 ? await calls.range() : undefined;
   const end = range && endOf(range, exported);
-  return end === undefined ? undefined : { names, end };
+  return end === undefined ? undefined : { names, end, at };
 }
 
 /**
@@ -97,7 +108,8 @@ export async function repairAfterSending(
   const moved = await filterAsync(range && range.end > idle.end ? idle.names : [], async (name) => {
     async function isAhead(): Promise<boolean> {
       const { status, consumers = 1, backlog = 0 } = (await calls.diagnose(name)) ?? {};
-      return status !== "subscription_not_found" && consumers === 0 && (range?.end ?? 0) - backlog > idle.end;
+      const isStillIdle = status !== "subscription_not_found" && consumers === 0 && Date.now() - idle.at < maxIdleAgeMs;
+      return isStillIdle && (range?.end ?? 0) - backlog > idle.end;
     }
     if (!(await isAhead())) {
       return false;

@@ -2,8 +2,10 @@
 // subscriptions then skip new messages. A running consumer repairs its own. One that starts later cannot tell such a
 // cursor from one that is up to date, so the producer does it for that consumer.
 
+import { listSubscriptions } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import { ownerInvokerOf } from "../../admin/owner-invoker.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { callOptionalAdmin } from "../../cluster/operations/optional-admin.ts";
 import type { Arrival } from "../../cluster/routing/failovers.ts";
 import {
   attemptCheck,
@@ -15,6 +17,7 @@ import {
 } from "../../provisioning/cursors/cursor-calls.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import {
+  endsAtExport,
   findIdle,
   hasUnexported,
   type IdleSubscriptions,
@@ -23,6 +26,25 @@ import {
 } from "./cursor-proofs.ts";
 
 export type RepairOptions = Pick<ResolvedProducerOptions, "admin" | "subscriptions">;
+
+/**
+ * Returns those of a starting producer's `unloaded` subscriptions whose cursors a failover may have left ahead of the
+ * log. Call it before they are loaded, which creates the missing ones. Never rejects.
+ */
+export async function findSuspects(
+  cluster: Cluster,
+  topic: string,
+  unloaded: readonly string[],
+  { admin }: RepairOptions,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const stored =
+    unloaded.length > 0 && (await callOptionalAdmin(cluster, topic, listSubscriptions, { name: topic }, signal));
+  // Without the list, only the `admin` option can find out more.
+  const existing = unloaded.filter((name) => (stored ? stored.subscriptions.includes(name) : admin !== undefined));
+  const calls = createCursorCalls(cluster, topic, ownerInvokerOf(admin, topic), signal);
+  return existing.length > 0 && (await attemptCheck(() => endsAtExport(calls), signal)) ? existing : [];
+}
 
 /** Repairs the cursors of a reliable topic or partition on one new owner. No method rejects. */
 export class CursorRepair {
@@ -40,7 +62,7 @@ export class CursorRepair {
     this.#cluster = cluster;
     this.#arrival = arrival;
     this.#options = options;
-    this.#suspects = arrival.unattended ?? [];
+    this.#suspects = arrival.suspects ?? [];
   }
 
   /** Call after a change of owner, before the subscriptions are loaded, because a seek unloads them. */
@@ -74,7 +96,13 @@ export class CursorRepair {
         this.#report(unattended, exported.end);
       }
     }
-    this.#idle = await attemptCheck(() => findIdle(calls, this.#exported, this.#suspects), signal);
+    // A producer that has seen no change of owner suspects a failover only while the log looks like one.
+    const isSuspected =
+      this.#suspects.length > 0 &&
+      (this.#arrival.kind === "move" || (await attemptCheck(() => endsAtExport(calls), signal)));
+    this.#idle = isSuspected
+      ? await attemptCheck(() => findIdle(calls, this.#exported, this.#suspects), signal)
+      : undefined;
     return this.#idle !== undefined;
   }
 

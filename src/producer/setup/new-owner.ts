@@ -20,7 +20,7 @@ export async function prepareOwner(
   consumerWaitMs: number,
   signal: AbortSignal,
 ): Promise<PreparedOwner> {
-  const { owner, kind } = arrival;
+  const { owner, kind, ownSubscriptions } = arrival;
   // A broker that continues its own log skips nothing.
   if (kind === "restart") {
     return { areAllLoaded: true };
@@ -34,12 +34,19 @@ export async function prepareOwner(
   }
   const unattended: string[] = [];
   const onUnattended = (names: readonly string[]) => unattended.push(...names);
-  const loading = { listed, stored, areListedLoaded: kind === "first", consumerWaitMs, onUnattended };
+  const loading = { listed, ownSubscriptions, stored, areListedLoaded: kind === "first", consumerWaitMs, onUnattended };
   const areAllLoaded = await loadSubscriptions(cluster, owner, loading, signal).catch(() => false);
 
   async function finish(signal: AbortSignal): Promise<void> {
     if ((await cursors.afterSending(signal)).length > 0) {
-      const reloading = { listed, stored, areListedLoaded: false, consumerWaitMs: 0, isUnattended: true };
+      const reloading = {
+        listed,
+        ownSubscriptions,
+        stored,
+        areListedLoaded: false,
+        consumerWaitMs: 0,
+        isUnattended: true,
+      };
       await loadSubscriptions(cluster, owner, reloading, signal).catch(() => {});
     }
   }

@@ -397,3 +397,36 @@ scenario("the repair uses the admin option", async (sim) => {
   await expectHandled(texts("new", 3));
   expect([calls.has("Subscribe"), calls.has("SeekSubscription")]).toEqual([true, false]);
 });
+
+scenario.each([
+  ["a new subscription of an empty topic", { isNew: true, earlier: 0, pauseMs: 0 }],
+  ["a new subscription", { isNew: true, earlier: 2, pauseMs: 0 }],
+  ["a log with unexported messages", { isNew: false, earlier: 2, pauseMs: 0 }],
+  ["a producer that is suspended after its send", { isNew: false, earlier: 0, pauseMs: 10_000 }],
+])("a consumer that comes and goes does not make a producer seek: %s", async (sim, _, { isNew, earlier, pauseMs }) => {
+  const cluster = await sim.startCluster();
+  await cluster.createTopic(topic);
+  const worker = sim.spawn().connect();
+  async function handle(limit: number): Promise<void> {
+    const orders = await worker.subscribe({ topic, subscription: "billing" });
+    await orders.run(() => {}, { limit, forMs: 100 });
+    await orders.close();
+  }
+  await (isNew || handle(1));
+  for (const text of texts("earlier", earlier)) {
+    await cluster.publish(topic, text);
+  }
+  await (isNew || handle(2));
+  await cluster.kill(0);
+  await cluster.restart(0);
+  const app = sim.spawn({ rttMs: 200 });
+  const { send } = await app.connect().createProducer({ topic, subscriptions: [{ name: "billing" }] });
+  await send("job");
+  app.pause();
+  await handle(1);
+  await sim.sleep(pauseMs);
+  app.resume();
+  await sim.sleep(10_000);
+  await cluster.acknowledged(topic, "billing");
+  expect([cluster.calls("SeekSubscription"), app.warnings()]).toEqual([0, []]);
+});

@@ -80,6 +80,16 @@ describe("a subscription whose consumer is down keeps its backlog", () => {
     expect(app.warnings()).toEqual([]);
   });
 
+  scenario("without ManageTopic, never with a type that the producer has guessed", async (sim) => {
+    const { createOffline, createProducer, move, subscribe } = await start(sim, "ListSubscriptions");
+    await createOffline("exclusive");
+    const producer = await createProducer({ subscriptions: [{ name: "billing" }] });
+    await move();
+    await producer.send("after");
+    await subscribe("exclusive", "billing", "first");
+    expect(await rejection(subscribe("exclusive", "billing", "second"))).toMatchObject({ code: "EXCLUSIVE_CONSUMER" });
+  });
+
   scenario("if it is listed with a slash, and exclusive", async (sim) => {
     const { createProducer, move, missedBy } = await start(sim);
     const producer = await createProducer({ subscriptions: [{ name: "team/billing", type: "exclusive" }] });
