@@ -24,7 +24,8 @@ export interface StoredRange {
   lastAt: number | undefined;
 }
 
-export async function fetchStoredRange(query: RpcInvoker, name: string): Promise<StoredRange> {
+/** @param isLocal Whether the log is known to have no part in object storage, which a second read might find. */
+export async function fetchStoredRange(query: RpcInvoker, name: string, isLocal = false): Promise<StoredRange> {
   for (let attempt = 1; ; attempt++) {
     const { hasMessages, minOffset, maxOffset, ...times } = await query(getTopicTimeRange, { name });
     const range: StoredRange = {
@@ -35,7 +36,8 @@ export async function fetchStoredRange(query: RpcInvoker, name: string): Promise
     };
     // A broker that cannot read the newest message reports the oldest message instead.
     const isConfirmed = maxOffset > minOffset || attempt > 1;
-    if (range.end === 0 || (range.firstAt !== undefined && isConfirmed) || attempt === maxAttempts) {
+    const isEmpty = range.end === 0 || (isLocal && !hasMessages);
+    if (isEmpty || (range.firstAt !== undefined && isConfirmed) || attempt === maxAttempts) {
       return range;
     }
     if (range.firstAt === undefined) {

@@ -59,9 +59,11 @@ export class NewOwnerCheck {
     const { cursors } = this.#session.options;
     // A topic that has been recreated has new cursors.
     const wasDeleted = cursors !== undefined && cursors.missingAt() > this.#openedAt;
-    this.#failovers.position.isOutdated ||= wasDeleted;
+    if (wasDeleted) {
+      return this.#failovers.onTopicDeleted();
+    }
     const { offset, publishTime, oldLogTime, isOutdated } = this.#failovers.position;
-    if (!cursors || wasDeleted || (!isFailover && (offset < 0 || isOutdated))) {
+    if (!cursors || (!isFailover && (offset < 0 || isOutdated))) {
       return;
     }
     const position = { offset: isOutdated ? -1 : offset, publishTime, oldLogTime };

@@ -55,14 +55,16 @@ export function createCursorCalls(
   const invoke: RpcInvoker = admin
     ? (rpc, request) => awaitOptional(admin(rpc, request), optionalTimeoutMs(), signal)
     : direct;
+  let isLocal = false;
 
   return {
     async exported() {
       const response = await unlessRefused(direct(listSegmentDescriptors, { topic }));
       const last = response?.segments.at(-1);
+      isLocal = response !== undefined && !last;
       return response && { end: Number(last?.endOffset ?? -1) + 1, at: Number(last?.createdAt ?? 0) * 1_000 };
     },
-    range: () => unlessRefused(fetchStoredRange(invoke, topic)),
+    range: () => unlessRefused(fetchStoredRange(invoke, topic, isLocal)),
     async publishTimeAt(offset) {
       const startOffset = BigInt(offset);
       const [message] = (await invoke(peekMessages, { topic, startOffset, count: 1 }).catch(() => {}))?.messages ?? [];

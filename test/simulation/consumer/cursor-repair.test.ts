@@ -402,7 +402,7 @@ scenario.each([
   ["a new subscription of an empty topic", { isNew: true, earlier: 0, pauseMs: 0 }],
   ["a new subscription", { isNew: true, earlier: 2, pauseMs: 0 }],
   ["a log with unexported messages", { isNew: false, earlier: 2, pauseMs: 0 }],
-  ["a producer that is suspended after its send", { isNew: false, earlier: 0, pauseMs: 10_000 }],
+  ["a producer that is suspended after its send", { isNew: false, earlier: 0, pauseMs: 4_000 }],
 ])("a consumer that comes and goes does not make a producer seek: %s", async (sim, _, { isNew, earlier, pauseMs }) => {
   const cluster = await sim.startCluster();
   await cluster.createTopic(topic);

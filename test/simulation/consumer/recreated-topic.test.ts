@@ -47,3 +47,20 @@ scenario("a handler that outlasts its topic does not mark the ID in the next one
   }
   expect(handled).toEqual(["old", "new"]);
 });
+
+scenario("a topic that is recreated on another broker is not reported as a failover", async (sim) => {
+  const { cluster, app, danube, admin } = await setUp(sim, { brokers: 3 });
+  await cluster.createTopic(topic);
+  await cluster.moveTopic(topic, 2);
+  const orders = await danube.subscribe({ topic, subscription: "billing" });
+  await cluster.publish(topic, "old");
+  await cluster.publish(topic, "older");
+  expect(await texts(orders, 2)).toEqual(["old", "older"]);
+  await admin.topics.delete(topic);
+  await sim.sleep(3_000);
+  await cluster.createTopic(topic);
+  expect(cluster.topics()[0]?.owner).not.toBe(2);
+  await sim.sleep(5_000);
+  await cluster.publish(topic, "new");
+  expect([await texts(orders, 1), app.warnings("BACKLOG_SUSPECT")]).toEqual([["new"], []]);
+});

@@ -397,7 +397,7 @@ test.each(["loop", "run"])("after a loop has failed, a %s continues the sender's
   await cluster.publish(topic, "before");
   try {
     for await (const _ of failing) {
-      cluster.fault({ rpc: "Subscribe", code: 7 });
+      cluster.fault({ rpc: "Subscribe", code: 7, times: 10 });
       await cluster.moveTopic(topic, cluster.topics()[0]?.owner === 0 ? 1 : 0);
     }
     expect.unreachable();

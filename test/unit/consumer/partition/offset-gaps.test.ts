@@ -81,7 +81,7 @@ test("a new owner that redelivers the old log has not lost it", () => {
 
 test("the range covers the time between the gap's neighbours", () => {
   const { gaps, receive, reported } = start();
-  receive(0, 0, oldOwner, { ageMs: 600_000 });
+  receive(1, 1, oldOwner, { ageMs: 600_000 });
   gaps.onOpen(true);
   receive(5, 5, newOwner, { ageMs: 300_000 });
   expect(reported.map(({ from, to }) => [from, to].map((time) => Math.round((Date.now() - time) / 60_000)))).toEqual([
@@ -115,4 +115,12 @@ test.each<[string, [number, number][], number[]]>([
     receive(first, last, newOwner);
   }
   expect(counts()).toEqual(expected);
+});
+
+test("messages from the write buffer, which all have the offset 0, leave no gap", () => {
+  const { receive, counts } = start();
+  receive(0, 0, oldOwner);
+  receive(0, 0, oldOwner);
+  receive(10, 1_123, newOwner);
+  expect(counts()).toEqual([]);
 });
