@@ -30,6 +30,8 @@ export class FailoverHold {
   readonly #held = new Map<QueueEntry, AbortController>();
   /** The sequence number up to which messages have been released early. */
   #releasedUpTo = 0;
+  /** Cancels the scheduled releases, which would otherwise outlast a hold that ends early. */
+  readonly #cancelTimers: (() => void)[] = [];
 
   /** @param allowance The number of messages that may be sent before the hold takes effect. */
   constructor(failover: Failover, sender: HeldSender, endsAt: number, allowance = 0) {
@@ -49,8 +51,11 @@ export class FailoverHold {
     this.#endsAt = Math.min(this.#endsAt, time);
     if (this.isExpired()) {
       this.#release(Number.POSITIVE_INFINITY);
+      for (const cancel of this.#cancelTimers.splice(0)) {
+        cancel();
+      }
     } else if (this.#held.size > 0) {
-      delay(() => this.endAt(now()), this.#endsAt - now());
+      this.#cancelTimers.push(delay(() => this.endAt(now()), this.#endsAt - now()));
     }
   }
 
@@ -78,7 +83,8 @@ export class FailoverHold {
   scheduleRelease(entry: QueueEntry, messagesAhead: number): void {
     const releaseAt = this.#releaseAt(entry, messagesAhead);
     if (releaseAt < this.#endsAt) {
-      delay(() => entry.isPending && this.#release(entry.message.fields.sequence), Math.max(0, releaseAt - now()));
+      const release = () => entry.isPending && this.#release(entry.message.fields.sequence);
+      this.#cancelTimers.push(delay(release, Math.max(0, releaseAt - now())));
     }
   }
 

@@ -3,7 +3,7 @@
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Arrival, Failover } from "../../cluster/routing/failovers.ts";
 import { now } from "../../lib/time.ts";
-import { timeLimit, withTimeLimit } from "../../lib/timeout.ts";
+import { timeLimit } from "../../lib/timeout.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { prepareOwner } from "../setup/new-owner.ts";
 import { FailoverHold, type HeldSender } from "./failover-hold.ts";
@@ -53,14 +53,19 @@ export function holdForSubscriptions(
   const loading = prepareOwner(cluster, arrival, options, remainingMs, signal).then(({ areAllLoaded, finish }) => {
     end();
     if (finish) {
-      afterNextAck(() => cluster.brokers.keepOpenUntil(withTimeLimit(maxLoadMs, finish)));
+      afterNextAck(() => cluster.brokers.keepOpenUntil(finishInTime(cluster, finish)));
     }
     if (!cluster.closed.aborted) {
       arrival.loaded ??= areAllLoaded ? "all" : "some";
     }
-    hold.endAt(endsAt());
+    hold.endAt(cluster.closed.aborted ? now() : endsAt());
   });
   // Otherwise, processes that each send one message would never load anything.
   cluster.brokers.keepOpenUntil(loading);
   return hold;
+}
+
+function finishInTime({ closed }: Cluster, finish: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> {
+  const { signal, end } = timeLimit(maxLoadMs, closed);
+  return finish(signal).finally(end);
 }

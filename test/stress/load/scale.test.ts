@@ -94,6 +94,8 @@ describe.each(scales)("$topics topics on $brokers brokers", (scale) => {
     // Each lookup queries a seed and the owner that it returns. Each broker's protocol version is probed once.
     expect(initial.calls - topics).toBeLessThanOrEqual(4 * topics + brokers);
     expectOneConnectionPerLiveBroker();
+    // A producer lists the subscriptions beside its first send.
+    await sim.sleep(100);
     // Each connection has two timers until the attempt timeout. The client has three, including one for stalls.
     expect(app.handles().timers).toBeLessThanOrEqual(3 + 2 * brokers);
     await sim.sleep(11_000);
