@@ -45,6 +45,8 @@ export function resolvePolicy(
     ...defaults,
     ackTimeoutMs: Number(policy.ackTimeoutMs),
     maxDeliveries: maxRedeliveryCount + 1,
+    // Only the default limit is a bug. An administrator who has chosen another one expects it to block.
+    blocksWhenExhausted: maxRedeliveryCount + 1 !== defaults.maxDeliveries,
     delayMs(deliveries, requestedMs) {
       const factor = backoffStrategy === Backoff.Exponential ? 2 ** (deliveries - 1) : 1;
       const delayMs = Math.max(requestedMs, Number(policy.baseRedeliveryDelayMs) * factor);
