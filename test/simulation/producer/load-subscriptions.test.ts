@@ -265,11 +265,13 @@ scenario.each<SubscriptionType>(["shared", "exclusive"])(
     const { app, danube, createOffline, createProducer, move } = await start(sim, "ListSubscriptions");
     await createOffline(type);
     const producer = await createProducer();
+    // No gap is measured from the offset 0.
+    await producer.send("second");
     await move();
     await sendBacklog(producer);
     await sim.sleep(1_000);
     const consumer = await danube.subscribe({ topic, subscription: "billing", type });
-    await consumer.run(() => {}, { limit: 1_025 });
+    await consumer.run(() => {}, { limit: 1_026 });
     expect(app.warnings()).toMatchObject([
       { code: "MESSAGES_MISSED", message: expect.stringContaining("skipped 76 ") },
     ]);
