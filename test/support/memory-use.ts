@@ -113,6 +113,8 @@ export async function idleProducers(count: number, topics: number, messages = 0)
     const group = Array.from({ length: Math.min(100, count - i) }, (_, j) => i + j);
     await Promise.all(group.map((n) => start(`/default/topic-${n % topics}`, `producer-${n}`)));
   }
+  // A producer lists the subscriptions beside its first send. This lets those calls end.
+  await heldBytes();
   return { danube, broker, bytesEach: async () => ((await heldBytes()) - before) / (retained.length - 1) };
 }
 
