@@ -54,8 +54,10 @@ export class FailoverHold {
       for (const cancel of this.#cancelTimers.splice(0)) {
         cancel();
       }
-    } else if (this.#held.size > 0) {
-      this.#cancelTimers.push(delay(() => this.endAt(now()), this.#endsAt - now()));
+    } else {
+      for (const entry of this.#held.keys()) {
+        this.#releaseLater(entry, this.#endsAt);
+      }
     }
   }
 
@@ -83,8 +85,7 @@ export class FailoverHold {
   scheduleRelease(entry: QueueEntry, messagesAhead: number): void {
     const releaseAt = this.#releaseAt(entry, messagesAhead);
     if (releaseAt < this.#endsAt) {
-      const release = () => entry.isPending && this.#release(entry.message.fields.sequence);
-      this.#cancelTimers.push(delay(release, Math.max(0, releaseAt - now())));
+      this.#releaseLater(entry, releaseAt);
     }
   }
 
@@ -97,6 +98,15 @@ export class FailoverHold {
     for (const [i, entry] of queued.toSorted(bySequence).entries()) {
       this.scheduleRelease(entry, this.#sender.concurrency + i);
     }
+  }
+
+  #releaseLater(entry: QueueEntry, time: number): void {
+    const cancel = delay(
+      () => entry.isPending && this.#release(entry.message.fields.sequence),
+      Math.max(0, time - now()),
+    );
+    this.#cancelTimers.push(cancel);
+    onAbort(entry.signal, cancel);
   }
 
   #releaseAt({ deadline, limitMs }: QueueEntry, messagesAhead: number): number {
