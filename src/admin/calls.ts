@@ -46,6 +46,8 @@ export interface AdminCalls {
    * call redirects to. `call` and `createInvoker` do this for a single request.
    */
   followRedirects<T>(resource: string, url: string | undefined, attempt: Attempt<T>): Promise<T>;
+  /** Returns the URL for an address that a broker advertises. */
+  urlOf(address: string, resource: string): string;
   close(): Promise<void>;
 }
 
@@ -186,6 +188,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   return {
     followRedirects,
     createInvoker,
+    urlOf: (address, resource) => resolveAddress(address, urls[0] as string, resource),
     call: (method, request, resource) => createInvoker(resource)(toRpcMethod(method), create(method.input, request)),
     async close() {
       // A token function may have to store a rotated refresh token before the process exits.

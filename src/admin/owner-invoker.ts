@@ -1,9 +1,9 @@
-import type { RpcInvoker } from "../wire/rpc.ts";
+import type { OwnerInvoker } from "../provisioning/cursors/cursor-calls.ts";
 import type { Admin } from "./admin.ts";
 import type { InternalSubscriptions } from "./subscriptions.ts";
 
-/** Returns a function that calls the owner of a topic or partition through the `admin` option, if that is set. */
-export function ownerInvokerOf(admin: Admin | undefined, topic: string): RpcInvoker | undefined {
+/** Returns the means to call the owner of a topic or partition through the `admin` option, if that is set. */
+export function ownerInvokerOf(admin: Admin | undefined): OwnerInvoker | undefined {
   // An application may pass a wrapper that has only the public methods.
-  return (admin?.subscriptions as Partial<InternalSubscriptions> | undefined)?.ownerInvoker?.(topic);
+  return (admin?.subscriptions as Partial<InternalSubscriptions> | undefined)?.ownerInvoker;
 }

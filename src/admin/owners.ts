@@ -44,9 +44,13 @@ export async function resolveOwners(calls: AdminCalls, topic: string): Promise<O
   return parts.map((part) => ({ ...part, partitions, ...ownerOf(calls, part.topic) }));
 }
 
-/** The first call that needs the owner finds it, and later calls start at that broker. */
-export function ownerOf(calls: AdminCalls, topic: string): OwnerAccess {
-  let ownerUrl: string | undefined;
+/**
+ * The first call that needs the owner finds it, and later calls start at that broker.
+ *
+ * @param firstUrl The broker to start at. Default: a configured one.
+ */
+export function ownerOf(calls: AdminCalls, topic: string, firstUrl?: string): OwnerAccess {
+  let ownerUrl = firstUrl;
   function invokerFor(resource: string): RpcInvoker {
     return (rpc, request) =>
       calls.followRedirects(resource, ownerUrl, async (invoke, { url, isRedirected }) => {

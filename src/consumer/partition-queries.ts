@@ -39,7 +39,7 @@ export class PartitionQueries implements CursorAccess, StallAccess {
 
   calls(signal: AbortSignal): CursorCalls {
     const { context, options } = this.#host;
-    return createCursorCalls(context.cluster, this.#topicName, ownerInvokerOf(options.admin, this.#topicName), signal);
+    return createCursorCalls(context.cluster, this.#topicName, ownerInvokerOf(options.admin), signal);
   }
 
   maxTenureMs(owner: Owner): number {

@@ -42,7 +42,7 @@ export async function findSuspects(
     unloaded.length > 0 && (await callOptionalAdmin(cluster, topic, listSubscriptions, { name: topic }, signal));
   // Without the list, only the `admin` option can find out more.
   const existing = unloaded.filter((name) => (stored ? stored.subscriptions.includes(name) : admin !== undefined));
-  const calls = createCursorCalls(cluster, topic, ownerInvokerOf(admin, topic), signal);
+  const calls = createCursorCalls(cluster, topic, ownerInvokerOf(admin), signal);
   return existing.length > 0 && (await attemptCheck(() => endsAtExport(calls), signal)) ? existing : [];
 }
 
@@ -125,6 +125,6 @@ export class CursorRepair {
 
   #createCalls(signal: AbortSignal): CursorCalls {
     const { topic } = this.#arrival.owner;
-    return createCursorCalls(this.#cluster, topic, ownerInvokerOf(this.#options.admin, topic), signal);
+    return createCursorCalls(this.#cluster, topic, ownerInvokerOf(this.#options.admin), signal);
   }
 }

@@ -6,7 +6,7 @@ import { callOptionalAdmin, isAdminCallRefused } from "../../cluster/operations/
 import { awaitOptional, optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
 import { fetchStoredRange, lacksOffsets, type StoredRange } from "../../cluster/operations/stored-log.ts";
 import { type BrokerDiagnosis, toDiagnosis } from "../../cluster/operations/topic-admin.ts";
-import { DanubeError } from "../../errors.ts";
+import { DanubeError, isDanubeError } from "../../errors.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
 import type { RpcInvoker } from "../../wire/rpc.ts";
 
@@ -32,6 +32,9 @@ export interface CursorCalls {
   seek(subscription: string, offset: number): Promise<boolean>;
 }
 
+/** Returns a function that calls a topic's owner, starting at its advertised `address` if that is given. */
+export type OwnerInvoker = (topic: string, address?: string) => RpcInvoker;
+
 /** A check that has failed is repeated from its start, because its findings may be outdated. */
 const maxAttempts = 2;
 /** Less than a failover, which takes at least 21 s. */
@@ -41,7 +44,7 @@ const recentExportMs = 15_000;
 export function createCursorCalls(
   cluster: Cluster,
   topic: string,
-  admin: RpcInvoker | undefined,
+  admin: OwnerInvoker | undefined,
   signal: AbortSignal,
 ): CursorCalls {
   const direct: RpcInvoker = async (rpc, request) => {
@@ -52,9 +55,17 @@ export function createCursorCalls(
     }
     return response;
   };
-  const invoke: RpcInvoker = admin
-    ? (rpc, request) => awaitOptional(admin(rpc, request), optionalTimeoutMs(), signal)
-    : direct;
+  let viaAdmin = admin?.(topic);
+  const invoke: RpcInvoker = (rpc, request) =>
+    viaAdmin
+      ? awaitOptional(viaAdmin(rpc, request), optionalTimeoutMs(), signal).catch((error) => {
+          // The admin client may start at the very broker whose hang has caused the failover.
+          if (isDanubeError(error) && error.code === "TIMEOUT") {
+            viaAdmin = admin?.(topic, cluster.ownership.latest(topic)?.brokerUrl);
+          }
+          throw error;
+        })
+      : direct(rpc, request);
   let isLocal = false;
 
   return {
