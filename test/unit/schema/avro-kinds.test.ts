@@ -59,5 +59,7 @@ test("a rounded double does not make a union drop its field", () => {
 test("a time of day accepts a number, but not a Date", () => {
   const type = { type: "long", logicalType: "time-micros" };
   expect(write({ type }, { f: 5n })).toBe('{"f":5}');
-  expect(() => write({ type }, { f: new Date(5) })).toThrow('f must be "long"');
+  expect(() => write({ type }, { f: new Date(5) })).toThrow(
+    "f must be a Temporal.PlainTime, or microseconds since midnight",
+  );
 });

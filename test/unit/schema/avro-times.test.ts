@@ -7,7 +7,10 @@ import { anyAvro } from "../../support/avro-writers.ts";
 import { check } from "../../support/property.ts";
 
 const encodings = ["datum", "container", "json", "plain-json"] as const;
-const time = (logicalType: string) => ({ type: logicalType === "date" ? "int" : "long", logicalType });
+const time = (logicalType: string) => ({
+  type: /^(date|time-millis)$/.test(logicalType) ? "int" : "long",
+  logicalType,
+});
 const [date, millis, micros] = [time("date"), time("timestamp-millis"), time("timestamp-micros")];
 const visit = (type: unknown, ...fields: object[]) => ({
   type: "record",
@@ -106,6 +109,15 @@ describe("a number in the wrong unit", () => {
     ["timestamp-micros", ms],
     ["timestamp-nanos", BigInt(ms) * 1_000n],
     ["local-timestamp-micros", ms],
+    ["timestamp-millis", ms * 1_000],
+    ["timestamp-millis", BigInt(ms) * 1_000_000n],
+    ["timestamp-micros", BigInt(ms) * 1_000_000n],
+    ["local-timestamp-millis", BigInt(ms) * 1_000n],
+    ["local-timestamp-micros", BigInt(ms) * 1_000_000n],
+    ["date", ms / 1_000],
+    ["date", ms],
+    ["time-millis", 600_000_000],
+    ["time-micros", 36_000_000_000_000],
   ])("is rejected for %s: %s", (logicalType, at) => {
     const type = time(logicalType);
     for (const field of [type, ["null", type], ["null", "string", type]]) {
@@ -117,11 +129,84 @@ describe("a number in the wrong unit", () => {
   test.each<[string, unknown, number]>([
     ["timestamp-micros", 0, 0],
     ["timestamp-millis", -ms / 1_000, -ms / 1_000],
-    ["timestamp-millis", new Date(ms / 1_000), ms / 1_000],
+    ["timestamp-millis", new Date(1_500_000_000), 1_500_000_000],
     ["date", 46_204, 46_204],
     ["time-micros", ms / 1_000, ms / 1_000],
+    ["time-millis", 86_400_999, 86_400_999],
   ])("is not suspected for %s: %s", (logicalType, at, count) => {
     const { encode, decode } = avro("s", { schema: time(logicalType), encoding: "datum", times: "number" });
     expect(decode?.(encode(at))).toBe(count);
+  });
+
+  const endOf9999 = 253_402_300_799_999;
+  test.each<[string, string, number | bigint]>([
+    ["the end of 9999", "timestamp-millis", endOf9999],
+    ["the end of 9999", "timestamp-micros", BigInt(endOf9999) * 1_000n + 999n],
+    ["the end of 9999", "date", 2_932_896],
+    ["the last Date", "timestamp-millis", 8.64e15],
+    ["the last Date", "timestamp-micros", 8_640_000_000_000_000_000n],
+    ["the last Date", "date", 100_000_000],
+    ["the last safe integer", "timestamp-millis", Number.MAX_SAFE_INTEGER],
+    ["the last FILETIME of Windows", "timestamp-millis", 910_692_730_085_477],
+    ["the last timestamp of PostgreSQL", "timestamp-millis", 9_224_318_015_999_999n],
+    ["the infinity of PostgreSQL's JDBC driver", "timestamp-millis", 9_223_372_036_825_200_000n],
+    ["the last date of PostgreSQL", "date", 2_145_042_905],
+    ["the last long", "local-timestamp-micros", 2n ** 63n - 1n],
+    ["the last int", "date", 2 ** 31 - 1],
+    ["the last int", "time-millis", 2 ** 31 - 1],
+  ])("is not suspected in %s as %s", (_, logicalType, at) => {
+    const { encode, decode } = avro("s", { schema: time(logicalType), times: "number" });
+    expect(decode?.(encode(at))).toBe(at);
+  });
+
+  test("selects the union branch whose unit it has", () => {
+    const { encode, decode } = avro("s", { schema: [date, micros] });
+    expect(decode?.(encode(ms * 1_000))).toBe(instant);
+    expect(() => encode(ms / 1_000)).toThrow("wrong unit");
+  });
+
+  test.each([`${ms}000`, `${ms}000.0`, `${ms}000000`])("is rejected in the JSON line %s, but not in a dump", (at) => {
+    const { schema, fromJson } = createAvroJsonEncoder("s", { schema: JSON.stringify(visit(millis)) });
+    expect(() => schema.encode(fromJson(`{"at":${at}}`, "any"))).toThrow("wrong unit");
+    const stored = avro("s", { schema: visit("long") }).encode({ at: BigInt(at.replace(".0", "")) });
+    expect(schema.encode(fromJson(`{"at":${at}}`, "dump", true))).toEqual(stored);
+  });
+
+  // Received numbers are remembered for the whole process, so each test has its own.
+  describe.each(encodings.map((encoding, i) => [encoding, i] as const))("in a %s message", (encoding, i) => {
+    test.each<[string, number | bigint]>([
+      ["timestamp-millis", 1_600_000_000_000_000 + i],
+      ["timestamp-millis", 1_600_000_000 + i],
+      ["timestamp-micros", 1_600_000_000_000_000_000n + BigInt(i)],
+      ["date", 1_600_000_000 + i],
+      ["time-millis", 100_000_000 + i],
+    ])("can be forwarded once it is received as %s: %s", (logicalType, at) => {
+      const type = time(logicalType);
+      const untyped = { schema: visit(["null", type.type]) };
+      const typed = { schema: visit(["null", type]) };
+      const stored = anyAvro("s", { ...untyped, encoding }).encode({ at });
+      const { encode } = avro("s", typed);
+      avro("s", { ...untyped, encoding }).decode?.(stored);
+      expect(() => encode({ at })).toThrow("wrong unit");
+
+      const payload = avro<object>("s", { ...typed, encoding, times: "number" }).decode?.(stored);
+      expect(encode({ ...payload })).toEqual(avro("s", untyped).encode({ at }));
+      expect(() => encode({ at: BigInt(at) + 100n })).toThrow("wrong unit");
+    });
+  });
+
+  test("that was received is still rejected for another type", () => {
+    const at = 1_700_000_000;
+    avro("s", { schema: millis }).decode?.(avro("s", { schema: '"long"' }).encode(at));
+    expect(() => avro("s", { schema: micros }).encode(at)).toThrow("wrong unit");
+  });
+
+  test("that was received is forgotten after 20,000 others", () => {
+    const [first, plain, typed] = [1_800_000_000, avro("s", { schema: '"long"' }), avro("s", { schema: millis })];
+    for (let at = first; at <= first + 20_000; at++) {
+      typed.decode?.(plain.encode(at));
+    }
+    expect(() => typed.encode(first)).toThrow("wrong unit");
+    expect(typed.encode(first + 10_001)).toEqual(plain.encode(first + 10_001));
   });
 });

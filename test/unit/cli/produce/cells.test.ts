@@ -130,6 +130,7 @@ test.each<[string, string, unknown]>([
   ["local-timestamp-millis", "2026-07-01T10:00:00Z", error("time zone would be lost")],
   ["timestamp-millis", "1782900000", error("wrong unit")],
   ["timestamp-micros", "1782900000000", error("wrong unit")],
+  ["timestamp-millis", "1782900000000000", error("wrong unit")],
   ["timestamp-millis", "46204", error("wrong unit")],
   ["timestamp", "2026-02-30T10:00:00Z", error("date does not exist")],
   ["date", "46204", error("a plain number is ambiguous")],
