@@ -1,11 +1,13 @@
-// Removes what an export has besides its header and its rows: a title, the header of a second export, and totals.
+// Removes what an export has besides its header and its rows: a title, units, a second header, totals and notes.
 
 import { normalizeName } from "./column-names.ts";
 import type { Table } from "./columns.ts";
 import { textsOf } from "./csv-cells.ts";
+import { isAboveNumbers, isUnderline, readRowCount } from "./csv-non-data.ts";
 import { countFilled, findHeader, hasNumber, isComment } from "./csv-title.ts";
 import { TotalsDetector } from "./csv-totals.ts";
 import { isMostOf } from "./header-columns.ts";
+import { copyLines, sampleLines, withRelease } from "./held-lines.ts";
 import { isBlankLine, type Line } from "./lines.ts";
 
 export interface RowOptions {
@@ -15,6 +17,8 @@ export interface RowOptions {
   isHeaderLocated?: boolean | undefined;
   /** The value of `--totals`. */
   totals?: "send" | "skip" | undefined;
+  /** The value of `--non-data`. */
+  nonData?: "send" | "skip" | undefined;
   fromLine: number;
   log(text: string): void;
 }
@@ -25,30 +29,53 @@ interface Stop {
   readonly reason: string;
 }
 
+/** The lines below a record that have been read. */
+interface Below {
+  readonly lines: readonly Line[];
+  /** Whether the record must be classified without further lines. */
+  readonly isComplete: boolean;
+}
+
+/** What becomes of a line: it is passed on, stops the import, is skipped, or waits for the lines below it. */
+type Outcome = Line | Stop | "skip" | "wait";
+
 const separateFilesHint = "pass each export as a file of its own";
 
 /** Passes on the header, the rows and blank lines. A record that may or may not be a row gets a `problem`. */
 export async function* keepHeaderAndRows(groups: AsyncIterable<Line[]>, options: RowOptions): AsyncGenerator<Line[]> {
   const isFilled = (line: Line) => !isBlankLine(line, options.table.separator);
   let filter: RowFilter | undefined;
-  for await (const group of groups) {
+  let held: Line[] = [];
+  for await (const group of withRelease(groups, () => held.length > 0)) {
     const kept: Line[] = [];
-    let rest = group;
-    if (!filter && group.some(isFilled)) {
-      const header = skipTitle(group.filter(isFilled), options);
+    let lines = held.concat(group ?? []);
+    held = [];
+    if (!filter && lines.some(isFilled)) {
+      const header = skipTitle(lines.filter(isFilled), options);
       filter = new RowFilter(header, options);
       kept.push(header);
-      rest = group.slice(group.indexOf(header) + 1);
+      lines = lines.slice(lines.indexOf(header) + 1);
     }
-    for (const line of rest) {
-      const result = filter && isFilled(line) ? filter.check(line) : line;
-      if (result && "reason" in result) {
-        yield kept.filter(({ number }) => number < result.firstLine);
-        throw new Error(result.reason);
+    let next = 0;
+    const getBelow = (): Below => ({
+      lines: lines.slice(next, next + sampleLines).filter(isFilled),
+      isComplete: !group || next + sampleLines <= lines.length,
+    });
+    for (const line of lines) {
+      next++;
+      const outcome = filter?.check(line, getBelow) ?? line;
+      if (outcome === "wait") {
+        held = copyLines(lines.slice(next - 1));
+        break;
       }
-      if (result) {
-        kept.push(result);
+      if (outcome === "skip") {
+        continue;
       }
+      if ("reason" in outcome) {
+        yield kept.filter(({ number }) => number < outcome.firstLine);
+        throw new Error(outcome.reason);
+      }
+      kept.push(outcome);
     }
     yield kept;
   }
@@ -83,21 +110,30 @@ class RowFilter {
   /** The normalized names of the header. */
   readonly #names: readonly string[];
   readonly #nameSet: ReadonlySet<string>;
+  /** The number of columns, up to the last one that has a name. */
+  readonly #width: number;
   readonly #totals = new TotalsDetector();
   /** The first of the latest records that could be a title, if a header follows them. */
   #titleStart: number | undefined;
+  /** The number of rows and of blank lines since the latest header. */
+  #counts = { rows: 0, blanks: 0 };
 
   constructor(header: Line, options: RowOptions) {
     this.#options = options;
     this.#header = header;
     this.#names = textsOf(header.cells).map(normalizeName);
     this.#nameSet = new Set(this.#names.filter(Boolean));
+    this.#width = textsOf(header.cells).findLastIndex(Boolean) + 1;
     this.#observeQuoting(header);
   }
 
-  /** Checks a record that is not blank. Returns `undefined` to skip it. */
-  check(line: Line): Line | Stop | undefined {
+  check(line: Line, getBelow: () => Below): Outcome {
+    if (isBlankLine(line, this.#options.table.separator)) {
+      this.#counts.blanks++;
+      return line;
+    }
     if (!line.cells) {
+      this.#counts.rows++;
       return line;
     }
     const texts = textsOf(line.cells);
@@ -105,10 +141,11 @@ class RowFilter {
     if (this.#isHeader(texts, names)) {
       return this.#checkSecondHeader(line);
     }
-    const otherHeader = this.#checkOtherHeader(line, texts, names);
-    if (otherHeader) {
-      return otherHeader;
+    const outcome = this.#checkOtherHeader(line, texts, names) ?? this.#checkNonData(line, texts, getBelow);
+    if (outcome) {
+      return outcome;
     }
+    this.#counts.rows++;
     this.#observeQuoting(line);
     const { totals } = this.#options;
     const kind = totals === "send" ? "data" : this.#totals.classify(texts);
@@ -119,16 +156,68 @@ class RowFilter {
     return kind === "data" ? line : this.#skip(line, "a row of totals");
   }
 
-  #isHeader(texts: readonly string[], names: readonly string[]): boolean {
+  /** Recognizes dashes and units above the rows, a single cell among them, and their count below them. */
+  #checkNonData(line: Line, texts: readonly string[], getBelow: () => Below): Outcome | undefined {
+    const { nonData, table } = this.#options;
+    if (nonData === "send" || line.problem) {
+      return undefined;
+    }
+    const isFirst = this.#counts.rows === 0;
+    if (isFirst && isUnderline(texts, this.#names)) {
+      return this.#skip(line, "a row of dashes; --non-data send keeps it");
+    }
+    if (texts.length === 1 && this.#width > 1) {
+      // An object needs a cell for each column.
+      const hint = `pass --non-data skip if it is a note${table.wantsNames ? "" : ", or --non-data send if it is a row"}`;
+      const problem = `too few columns: the header has ${this.#width}, the record has 1; ${hint}`;
+      return this.#failOrSkip(line, "a single cell", problem);
+    }
+    if (this.#width === 1) {
+      return this.#checkRowCount(line, texts, getBelow);
+    }
+    return isFirst ? this.#checkUnits(line, texts, getBelow()) : undefined;
+  }
+
+  #checkRowCount(line: Line, texts: readonly string[], getBelow: () => Below): Outcome | undefined {
+    const count = readRowCount(texts);
+    const { rows, blanks } = this.#counts;
+    // In a single column, a blank line may be a row with NULL.
+    if (count === undefined || count < rows || count > rows + blanks) {
+      return undefined;
+    }
+    const { lines, isComplete } = getBelow();
+    if (lines[0] && !this.#isHeader(textsOf(lines[0].cells))) {
+      return undefined;
+    }
+    return lines[0] || isComplete ? this.#skip(line, "a count of the rows; --non-data send keeps it") : "wait";
+  }
+
+  #checkUnits(line: Line, texts: readonly string[], { lines, isComplete }: Below): Outcome | undefined {
+    const records = lines.map(({ cells }) => textsOf(cells));
+    const end = records.findIndex((record) => this.#isHeader(record));
+    const isUnits = isAboveNumbers(texts, end < 0 ? records : records.slice(0, end), isComplete || end >= 0);
+    if (!isUnits) {
+      return isUnits === undefined ? "wait" : undefined;
+    }
+    const hint = `pass --non-data skip if it is a row of units, --skip-lines ${line.number - 1} if it is the header, or --non-data send if it is data`;
+    return this.#failOrSkip(line, "text above numeric columns", `the record has text above numeric columns; ${hint}`);
+  }
+
+  #failOrSkip(line: Line, what: string, problem: string): Outcome {
+    return this.#options.nonData === "skip" ? this.#skip(line, what) : { ...line, problem: new Error(problem) };
+  }
+
+  #isHeader(texts: readonly string[], names: readonly string[] = texts.map(normalizeName)): boolean {
     // A single name is much more likely to be a value too, so its spelling must be the same.
     return isSameRow(names, this.#names) && (this.#nameSet.size > 1 || isSameRow(texts, textsOf(this.#header.cells)));
   }
 
-  #checkSecondHeader(line: Line): Line | Stop | undefined {
+  #checkSecondHeader(line: Line): Outcome {
     const { name, fromLine } = this.#options;
     const { number } = line;
     const firstLine = this.#titleStart;
     this.#titleStart = undefined;
+    this.#counts = { rows: 0, blanks: 0 };
     this.#totals.startSection();
     if (firstLine !== undefined && number > fromLine) {
       const problem = `${describeLines(firstLine, number - 1)} of ${name} may be the title of the second header on line ${number}`;
@@ -169,8 +258,7 @@ class RowFilter {
 
   /** A row with empty cells looks like a padded title, so it counts only if the first export had a title too. */
   #mayBeTitle(texts: readonly string[]): boolean {
-    const isNarrow = countFilled(texts) < this.#nameSet.size && (texts.length === 1 || this.#header.number > 1);
-    return isNarrow || isComment(texts);
+    return (this.#header.number > 1 && countFilled(texts) < this.#nameSet.size) || isComment(texts);
   }
 
   /** An exporter that writes `""` for NULL quotes all names and cells. */
@@ -180,11 +268,12 @@ class RowFilter {
     );
   }
 
-  #skip({ number }: Line, what: string): undefined {
+  #skip({ number }: Line, what: string): "skip" {
     const { name, fromLine, log } = this.#options;
     if (number >= fromLine) {
       log(`skipped line ${number} of ${name}, which is ${what}`);
     }
+    return "skip";
   }
 }
 

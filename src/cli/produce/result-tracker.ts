@@ -15,6 +15,8 @@ export interface ResultTracker {
   recordSourceError(error: unknown): void;
   /** Prints the summary. */
   printSummary(topic: string, interrupted: boolean): void;
+  /** After a failure, says how to continue without publishing lines twice. If `quiet`, only if any were published. */
+  printResumeHint(interrupted: boolean, quiet: boolean): void;
   readonly isFailure: boolean;
 }
 
@@ -81,8 +83,15 @@ export function createResultTracker(source: Source, progress: Progress, failFast
         interrupted && `interrupted after ${formatCount(tracker.lastReadLine, unit)}`,
       ];
       printError(`${name} to ${topic}: ${parts.filter(Boolean).join("; ")}`);
-      if (source.isResumable && (interrupted || hasSourceError || failures.length > 0)) {
+    },
+    printResumeHint(interrupted, quiet) {
+      if (!source.isResumable || (quiet && counts.acknowledged === 0)) {
+        return;
+      }
+      if (interrupted || hasSourceError || failures.length > 0) {
         printError(`danube: ${formatResumeHint()}`);
+      } else if (counts.failed > 0 && counts.acknowledged > 0) {
+        printError(`danube: the other ${unit}s of ${name} were published, and a rerun would repeat them`);
       }
     },
     get isFailure() {

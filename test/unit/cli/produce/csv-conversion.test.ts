@@ -48,6 +48,9 @@ async function convert(
   for await (const group of withLookahead(groups, table, types)) {
     for (const line of group) {
       try {
+        if (line.problem) {
+          throw line.problem;
+        }
         rows.push(JSON.parse(Buffer.from(objectOf(line)).toString()));
       } catch (error) {
         rows.push((error as Error).message);
@@ -184,6 +187,35 @@ describe("numbers", () => {
     const rows: unknown[] = [];
     await expect(convert(broken(), stock, { rows })).rejects.toThrow("read failed");
     expect(rows).toEqual([{ item: "a", price: 1.125 }]);
+  });
+});
+
+describe("a record that depends on the lines below it", () => {
+  test.each([1, 7, 1_000])("is classified in the same way in reads of %i bytes", async (size) => {
+    const read = (text: string) => convert(toChunkedStream(text, size), stock);
+    expect((await read("a,b\ns,V\n1,2\n3,4\nx,y\n")).rows[0]).toEqual({ a: "s", b: "V" });
+    expect((await read("a\nx\n(1 row)\n\ny\n")).rows).toEqual([{ a: "x" }, { a: "(1 row)" }, { a: "y" }]);
+    expect((await read("a\nx\n(1 row)\n\n")).rows).toEqual([{ a: "x" }]);
+    expect((await read("a,b\ns,V\n1,2\n3,4\n")).rows[0]).toContain("text above numeric columns");
+  });
+
+  test("is released by an idle pipe", async () => {
+    const pipe = new PassThrough();
+    const rows: unknown[] = [];
+    const result = convert(pipe, stock, { rows });
+    pipe.write("name,city\nAnn,Oslo\n");
+    await expect.poll(() => rows, { timeout: 10_000 }).toEqual([{ name: "Ann", city: "Oslo" }]);
+    pipe.end("Bo,Bern\n");
+    expect((await result).rows).toHaveLength(2);
+  });
+
+  test("is not delayed once they show that the columns have text", async () => {
+    const rows: unknown[] = [];
+    async function* pipe() {
+      yield Buffer.from("name,city\nAnn,Oslo\nBo,Bern\nCy,Riga\n");
+      expect(rows).toHaveLength(3);
+    }
+    await convert(pipe(), stock, { rows });
   });
 });
 

@@ -174,12 +174,17 @@ describe.each(allModes)("a second export, for %s", (mode) => {
 
   test.each([
     ["reordered columns", "customer,id,unitPrice\n", /line 4 .* in other places/],
-    ["a title", `Orders\nin April\n${header}`, /lines 4 to 5 .* --from-line 6/],
-    ["comments", comments(1) + header, /line 4 .* --from-line 5/],
+    ["comments", comments(2) + header, /lines 4 to 5 .* --from-line 6/],
     ["a title and other columns", "Orders\ncustomer,id\n", /line 5 .* in other places/],
   ])("stops the import if it has %s", async (_, second, notice) =>
     expectPayloadsOf(mode, clean, await modes[mode](clean + second + rows, "--keep-going"), 1, notice),
   );
+
+  test("fails at its title, which can be skipped", async () => {
+    const text = `${clean}Orders\nin April\n${clean}`;
+    await expectPayloadsOf(mode, clean, await modes[mode](text), 1, /line 4: .* --non-data skip/);
+    await expectPayloadsOf(mode, clean + rows, await modes[mode](text, "--non-data", "skip"), 0, /skipped line 5/);
+  });
 
   test("stops the import if the first has no final line ending", async () =>
     expectPayloadsOf(
@@ -279,6 +284,120 @@ describe("totals", () => {
     expect(await modes.records(text, "--totals", "send")).toMatchObject({ payloads: { length: 3 }, stderr: "" });
     expect((await send("a.csv", text, "--totals", "send")).stderr).toContain("--totals requires --header");
   });
+});
+
+describe.each(allModes)("the output of a database client, for %s", (mode) => {
+  test.each([
+    ["psql --no-align", `${clean}(2 rows)\n`, 4],
+    ["sqlcmd", `${header}--,--------,---------\n${rows}\n(2 rows affected)\n`, 6],
+  ])("from %s fails at its count, which can be skipped", async (_, text, line) => {
+    const failure = RegExp(`line ${line}: too few columns.* --non-data skip.*\\n.*--from-line ${line} `);
+    await expectPayloadsOf(mode, clean, await modes[mode](text), 1, failure);
+    await expectPayloadsOf(mode, clean, await modes[mode](text, "--non-data", "skip"), 0, /which is a single cell/);
+    const resumed = await modes[mode](text, "--non-data", "skip", "--from-line", String(line));
+    expect(resumed).toMatchObject({ code: 0, payloads: [] });
+  });
+
+  test.each(["--,--------,---------", "----+----------+-----", ":--, --- ,--:"])(
+    "loses its dashes %s",
+    async (dashes) =>
+      expectPayloadsOf(mode, clean, await modes[mode](`${header}${dashes}\n${rows}`), 0, /line 2 .* --non-data send/),
+  );
+});
+
+describe("a single cell", () => {
+  test("is sent on request, unless it cannot become an object", async () => {
+    const text = `${clean}A3\nA4\n`;
+    expect((await modes.records(text)).stderr).toContain("--non-data send");
+    expect(await modes.records(text, "--non-data", "send")).toMatchObject({ code: 0, payloads: { length: 4 } });
+    expect((await modes.objects(text)).stderr).not.toContain("--non-data send");
+    expect((await send("a.csv", text, "--non-data", "send")).stderr).toContain("--non-data requires --header");
+  });
+
+  test("fails with --keep-going, which says what a rerun would repeat", async () => {
+    const result = await modes.records(`${clean}note\n${rows}`, "--keep-going");
+    await expectPayloadsOf("records", clean + rows, result, 1, /line 4: .*\n.*a rerun would repeat them$/);
+  });
+
+  test("needs no hint for resuming if nothing was published", async () => {
+    expect((await modes.records(`${header}(0 rows)\n`)).stderr).toMatch(/^danube: line 2: .* if it is a row$/);
+  });
+});
+
+describe("the count below a single column", () => {
+  test.each([
+    ["email\na\nb\n(2 rows)\n", ["a", "b"]],
+    [" email \n-------\n a\n(1 row)\n\n", [" a"]],
+    ["email\na\n\nb\n(3 rows)", ["a", "b"]],
+    ["email\r\n-----\r\na\r\n\r\n(1 rows affected)\r\n", ["a"]],
+    ["email\n(0 rows)\n", []],
+  ])("is skipped in %j", async (text, payloads) => {
+    const stderr = expect.stringMatching(/which is a count of the rows; --non-data send/);
+    expect(await modes.records(text)).toMatchObject({ code: 0, payloads, stderr });
+    expect((await modes.records(text, "--non-data", "send")).payloads.at(-1)).toMatch(/^\(\d row/);
+  });
+
+  test("is skipped above a second export, and when an import is resumed", async () => {
+    const text = "email\na\n(1 row)\nemail\nb\nc\n(2 rows)\n";
+    expect((await modes.records(text, "--keep-going")).payloads).toEqual(["a", "b", "c"]);
+    expect(await modes.records(text, "--from-line", "6")).toMatchObject({ code: 0, payloads: ["c"] });
+  });
+});
+
+describe("a first record of text above numbers", () => {
+  const readings = "1,200.5,4e-3\n2,NA,<0.5\n3,203,\n";
+
+  test.each(["days,bar,m3/h", ",[bar],[1/s]", "-,nA,-", "UTC,°C,°C"])("fails if it is %s", async (units) => {
+    const text = `day,pressure,rate\n${units}\n${readings}`;
+    for (const mode of ["objects", "records"] as const) {
+      const expected = `day,pressure,rate\n${readings}`;
+      await expectPayloadsOf(mode, header, await modes[mode](text), 1, /line 2: .* --non-data skip/);
+      await expectPayloadsOf(mode, expected, await modes[mode](text, "--non-data", "skip"), 0, /skipped line 2/);
+      await expectPayloadsOf(mode, expected, await modes[mode](text, "--from-line", "3"), 0, /^$/);
+      expect(await modes[mode](text, "--non-data", "send")).toMatchObject({ code: 0, payloads: { length: 4 } });
+    }
+  });
+
+  test("fails if it is the header below a title of the same width", async () => {
+    const text = `Well,North,March\nday,pressure,rate\n${readings}`;
+    await expectPayloadsOf("objects", header, await modes.objects(text), 1, /line 2: .* --skip-lines 1 /);
+    expect(objectsOf(await modes.objects(text, "--skip-lines", "1"))[0]).toMatchObject({ pressure: "200.5" });
+  });
+
+  test.each([
+    ["a second line of labels", `a,b,c\ns,V,K\n,Smp,Avg\n${readings}`, 3],
+    ["dashes", `a,b,c\n-,-,-\ns,V,K\n${readings}`, 3],
+    ["a padded note", "a,b\ns,V\n1,2\nEnd,\n", 2],
+    ["two exports", `a,b,c\ns,V,K\n${readings}`.repeat(2), 6],
+    ["text below the first 20 lines", `a,b\ns,V\n${"1,2\n".repeat(20)}x,y\n`, 21],
+    ["rows that need several reads", `a,b,c\ns,V,\n${`1,2,${"x".repeat(40_000)}\n`.repeat(5)}`, 5],
+  ])("is recognized in a file with %s", async (_, text, length) => {
+    expect(await modes.records(text)).toMatchObject({ code: 1, payloads: [] });
+    expect(await modes.records(text, "--non-data", "skip")).toMatchObject({ code: 0, payloads: { length } });
+  });
+});
+
+test.each([
+  ["name", "Ann"],
+  ["name,", "Ann", "Bo"],
+  ["name", "-", "--", "Bo"],
+  ["name", "Ann", "(2 rows)"],
+  ["name", "Ann", "Bo", "(1 row)"],
+  ["name", "Ann", "(1 row)", "Bo"],
+  ["name,city", "Ann,Oslo"],
+  ["name,city,note", "Ann,Oslo", "Bo,,", "Cy,Riga,(2 rows)"],
+  ["day,rate", "-,-", "1,2"],
+  ["day,rate", "NA,NA", "1,2"],
+  ["day,rate", "open,open", "1,2"],
+  ["day,rate,sum", "NA,null,\\N", "1,2,3"],
+  ["name,age,size", "Ann,,unknown", "Bo,1,2"],
+  ["id,age,size", "1,old,tall", "2,1,2"],
+  ["day,rate", "1,2", "few,low", "3,4"],
+  ["size,fit", "S,slim", "42,44", "L,wide", "38,40"],
+  ["key,en,de", "hello,Hello,Hallo", "bye,Bye,Ciao", "zero,0,0"],
+])("all rows are sent from a file with %j, %j and so on", async (...lines) => {
+  const expected = { code: 0, payloads: lines.slice(1), stderr: "" };
+  expect(await modes.records(`${lines.join("\n")}\n`)).toMatchObject(expected);
 });
 
 describe("a quoted empty cell", () => {
