@@ -1,3 +1,4 @@
+import { checkArguments } from "./lib/arguments.ts";
 import { bunBuildHint } from "./lib/bun-build-hint.ts";
 import { detailsOf, withDetails } from "./lib/error-details.ts";
 import { sanitizeText } from "./lib/safe-text.ts";
@@ -134,6 +135,7 @@ export class DanubeError extends Error {
   constructor(code: DanubeErrorCode, message: string, options: DanubeErrorOptions = {}) {
     // Unknown keys are accepted, so that a catch block can pass another error as the options.
     super(sanitizeText(String(message)), options.cause === undefined ? undefined : { cause: options.cause });
+    checkArguments("DanubeError(code, message, options)", 3, arguments);
     this.code = code;
     this.retryable = options.retryable ?? retryableCodes.has(code);
     this.outcome = options.outcome;
@@ -184,6 +186,7 @@ function summarizeCause(cause: unknown): object {
  * ```
  */
 export function isDanubeError(value: unknown): value is DanubeError {
+  checkArguments("isDanubeError(value)", 1, arguments);
   try {
     return typeof value === "object" && value !== null && (value as Record<symbol, unknown>)[brand] === true;
   } catch {

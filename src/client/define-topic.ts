@@ -1,6 +1,7 @@
 import { parseTopic } from "../cluster/names/topic-name.ts";
 import { checkDispatch, type Dispatch, dispatchOfIntent, type Intent } from "../cluster/topics/dispatch.ts";
 import { parseDeadLetterTopic } from "../consumer/dead-letters/letter-topic.ts";
+import { checkArguments } from "../lib/arguments.ts";
 import { checkBoolean, checkOptions } from "../lib/check.ts";
 import { optionError } from "../lib/error-details.ts";
 import type { Payload } from "../producer/message.ts";
@@ -103,6 +104,7 @@ export interface TopicConsumerOptions<T = Uint8Array> {
 export function defineTopic<In = Payload, Out = Uint8Array, Name extends string = never>(
   options: TopicOptions<In, Out, Name>,
 ): TopicDefinition<In, Out, Name> {
+  checkArguments("defineTopic(options)", 1, arguments);
   const known = ["topic", "schema", "partitions", "dispatch", "intent", "subscriptions", "create"];
   checkOptions("the options of defineTopic()", options, known);
   const {

@@ -1,10 +1,13 @@
 import type { EventLog } from "../events.ts";
+import { withArgumentChecks } from "../lib/arguments.ts";
 import { describe } from "../lib/check.ts";
 import type { InternalProducer } from "../producer/internal.ts";
 import type { ClientScope } from "../producer/lazy/client-scope.ts";
 import type { ProducerOptions } from "../producer/options.ts";
+import { schemasSignatures } from "../registry/schema-calls.ts";
 import type { Danube } from "./danube.ts";
 import type { ClientSetup } from "./setup.ts";
+import { clientSignatures } from "./signatures.ts";
 
 /** A registered symbol, because frameworks bundle the package more than once and share a client between the copies. */
 const internalsKey: unique symbol = Symbol.for("@danube-messaging/client/internals");
@@ -35,7 +38,8 @@ export function exposeClient(
     options: limits,
     warn: state.events.warn,
   };
-  const client = { ...danube, [internalsKey]: internals };
+  const schemas = withArgumentChecks(danube.schemas, schemasSignatures);
+  const client = { ...withArgumentChecks(danube, clientSignatures), schemas, [internalsKey]: internals };
   const exposed = telemetry ? telemetry.instrument(client) : client;
   // A telemetry wrapper may list the public methods instead of copying the client.
   Reflect.set(exposed, internalsKey, internals);

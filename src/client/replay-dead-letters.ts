@@ -3,6 +3,7 @@ import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts
 import type { Message } from "../consumer/message.ts";
 import { DanubeError } from "../errors.ts";
 import { onAbort } from "../lib/abort.ts";
+import { checkArguments } from "../lib/arguments.ts";
 import { checkBoolean, checkFunction, checkIfDefined, checkOptions, checkSignal } from "../lib/check.ts";
 import { detailsOf, withDetails } from "../lib/error-details.ts";
 import { hashModulo } from "../lib/hash.ts";
@@ -97,6 +98,7 @@ export async function replayDeadLetters(
   topic: string,
   options: ReplayDeadLettersOptions = {},
 ): Promise<ReplayDeadLettersResult> {
+  checkArguments("replayDeadLetters(danube, topic, options)", 3, arguments);
   topic = parseTopic(topic);
   checkOptions("the options of replayDeadLetters()", options, [
     "allSubscriptions",

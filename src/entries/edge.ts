@@ -7,6 +7,7 @@
 import { publishOnlyBuild } from "../client/builds/publish-only.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
+import { checkConnectArguments } from "../client/signatures.ts";
 import { captureRequest } from "../client/workers/current-request.ts";
 import { connectShared } from "../client/workers/shared-client.ts";
 import { waitUntil } from "../client/workers/wait-until.ts";
@@ -39,6 +40,7 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: ConnectOptions | string | readonly string[]): Danube {
+  checkConnectArguments(arguments);
   return connectShared(
     options,
     publishOnlyBuild(workerdTransports, "@danube-messaging/client/edge/full"),

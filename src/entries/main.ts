@@ -10,6 +10,7 @@ import { fullBuild } from "../client/builds/full.ts";
 import { connectOnHost } from "../client/connect-on-host.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
+import { checkConnectArguments } from "../client/signatures.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
 import { isWorkerd } from "../lib/runtime-version.ts";
 import { watchUnsubscribedTopics } from "../provisioning/unsubscribed-topics.ts";
@@ -32,6 +33,7 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: (ConnectOptions & TelemetryOptions) | string | readonly string[]): Danube {
+  checkConnectArguments(arguments);
   const build = { ...fullBuild(nodeTransports), ...(!isWorkerd && { watchUnsubscribedTopics }) };
   return connectOnHost(options, build);
 }

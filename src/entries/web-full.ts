@@ -8,6 +8,7 @@ import { fullBuild } from "../client/builds/full.ts";
 import { connectOnHost } from "../client/connect-on-host.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
+import { checkConnectArguments } from "../client/signatures.ts";
 import type { TelemetryOptions } from "../client/telemetry.ts";
 import { fullWebTransports } from "../transport/tables/web-full.ts";
 
@@ -29,5 +30,6 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: (ConnectOptions & TelemetryOptions) | string | readonly string[]): Danube {
+  checkConnectArguments(arguments);
   return connectOnHost(options, fullBuild(fullWebTransports));
 }

@@ -9,6 +9,7 @@ import { publishOnlyBuild } from "../client/builds/publish-only.ts";
 import { connectOnHost } from "../client/connect-on-host.ts";
 import type { Danube } from "../client/danube.ts";
 import type { ConnectOptions } from "../client/options.ts";
+import { checkConnectArguments } from "../client/signatures.ts";
 import { webTransports } from "../transport/tables/web.ts";
 
 export * from "./public.ts";
@@ -32,5 +33,6 @@ export * from "./public.ts";
  * ```
  */
 export function connect(options: ConnectOptions | string | readonly string[]): Danube {
+  checkConnectArguments(arguments);
   return connectOnHost(options, publishOnlyBuild(webTransports, "@danube-messaging/client/web/full"));
 }

@@ -1,7 +1,9 @@
 import type { Danube } from "../client/danube.ts";
+import { clientSignatures } from "../client/signatures.ts";
 import type { InstrumentedClient, Telemetry } from "../client/telemetry.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
+import { checkArguments, withArgumentChecks } from "../lib/arguments.ts";
 import type { ProducerOptions } from "../producer/options.ts";
 import type { Producer } from "../producer/types.ts";
 import type { OpenTelemetryApi } from "./api.ts";
@@ -46,6 +48,7 @@ export interface OpenTelemetry<Context> extends Telemetry {
  * ```
  */
 export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTelemetry<Context> {
+  checkArguments("openTelemetry(api)", 1, arguments);
   if (typeof api?.context?.attach !== "function") {
     throw new TypeError("openTelemetry() requires the exports of @opentelemetry/api 1.10 or later");
   }
@@ -148,7 +151,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
       return instrumentProducer(producer, api, createOperation, outbox);
     }
 
-    return {
+    const instrumented: InstrumentedClient = {
       ...danube,
       createProducer: async (options: ProducerOptions) => wrapProducer(await danube.createProducer(options)),
       instrumentProducer: wrapProducer,
@@ -168,9 +171,10 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
       close,
       [Symbol.asyncDispose]: () => close(),
     };
+    return withArgumentChecks<Danube>(instrumented, clientSignatures);
   }
 
-  return {
+  const telemetry: OpenTelemetry<Context> = {
     instrument,
     sending: (message) => SendTracker.of(message)?.onAttempt(message),
     acknowledging({ topic, partition, subscription, url, attributes }) {
@@ -184,4 +188,10 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
     },
     contextOf: ({ attributes }) => messageContexts.get(attributes)?.context ?? extractContext(attributes),
   };
+  return withArgumentChecks<OpenTelemetry<unknown>>(telemetry, {
+    instrument: "(danube)",
+    sending: "(message)",
+    acknowledging: "(message)",
+    contextOf: "(message)",
+  }) as OpenTelemetry<Context>;
 }

@@ -1,5 +1,6 @@
+import { checkArguments, rejectArguments } from "../lib/arguments.ts";
 import { copyOptions } from "../lib/copy-options.ts";
-import { type SendOptions, sendOptionNames } from "../producer/options.ts";
+import { type CloseOptions, rejectSendArguments, type SendOptions, sendOptionNames } from "../producer/options.ts";
 import type { Producer } from "../producer/types.ts";
 import { createWritable } from "../producer/writable.ts";
 import type { OpenTelemetryApi } from "./api.ts";
@@ -18,7 +19,11 @@ export function instrumentProducer<T, Context>(
   const begin = createOperation({ type: "send", name: "send", topic });
   const details = { "messaging.client.id": name };
 
-  const send: Producer<T>["send"] = (payload, options) => {
+  const send: Producer<T>["send"] = (payload, options, extra?: unknown) => {
+    const rejected = extra !== undefined && rejectSendArguments(payload, options, extra);
+    if (rejected) {
+      return rejected;
+    }
     const userAttributes = attributesOf(options);
     if (!userAttributes) {
       // Let the producer report the invalid options.
@@ -60,14 +65,21 @@ export function instrumentProducer<T, Context>(
 
   /** Delays a promise by two microtasks, so that instrumented sends still settle before `flush` and `close` do. */
   const afterSends = (settled: Promise<void>) => settled.then(() => {}).then(() => {});
-  const flush = () => afterSends(producer.flush());
-  const close: Producer<T>["close"] = (options) => afterSends(producer.close(options));
+  function flush(this: unknown): Promise<void> {
+    return rejectArguments("flush()", 0, arguments, this) ?? afterSends(producer.flush());
+  }
+  function close(this: unknown, options?: CloseOptions): Promise<void> {
+    return rejectArguments("close(options)", 1, arguments, this) ?? afterSends(producer.close(options));
+  }
   return {
     ...producer,
     send,
     flush,
     close,
-    writable: (options = {}) => createWritable({ send, ready: producer.ready, flush }, options),
+    writable(options = {}) {
+      checkArguments("writable(options)", 1, arguments, this);
+      return createWritable({ send, ready: producer.ready, flush }, options);
+    },
     [Symbol.asyncDispose]: () => close(),
   };
 }

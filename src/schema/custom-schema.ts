@@ -1,3 +1,4 @@
+import { checkArguments } from "../lib/arguments.ts";
 import type { Schema } from "./schema.ts";
 
 /**
@@ -10,5 +11,6 @@ import type { Schema } from "./schema.ts";
  * ```
  */
 export function ownSchema<T, Decoded = T>(schema: Schema<T, Decoded>): Schema<T, Decoded> {
+  checkArguments("ownSchema(schema)", 1, arguments);
   return schema;
 }

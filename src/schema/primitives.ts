@@ -1,3 +1,4 @@
+import { checkArguments } from "../lib/arguments.ts";
 import { utf8 } from "../lib/bytes.ts";
 import { checkString, kindOf } from "../lib/check.ts";
 import { asBytes } from "../lib/cross-realm.ts";
@@ -5,6 +6,7 @@ import { getAwaitHint } from "../lib/json.ts";
 import { readBinaryDouble, readBinaryInt64 } from "./numbers/binary.ts";
 import { formatDouble, isInt64, parseDouble, parseInt64 } from "./numbers/decimal-text.ts";
 import { checkSchemaArguments, type Schema, type SchemaOptions } from "./schema.ts";
+import { withSchemaChecks } from "./signatures.ts";
 
 // Schemas without a definition, which the broker identifies by their type alone.
 
@@ -27,14 +29,15 @@ const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true, ignoreBO
  * ```
  */
 export function bytes(subject?: string, options: SchemaOptions = {}): Schema<BinaryData, Uint8Array> {
+  checkArguments("bytes(subject, options)", 2, arguments);
   checkSchemaArguments(subject ?? "bytes", options);
-  return {
+  return withSchemaChecks({
     subject,
     type: "bytes",
     ...options,
     encode: requireBytes,
     decode: copyBytes,
-  };
+  });
 }
 
 /**
@@ -49,8 +52,9 @@ export function bytes(subject?: string, options: SchemaOptions = {}): Schema<Bin
  * ```
  */
 export function text(subject: string, options: SchemaOptions = {}): Schema<string> {
+  checkArguments("text(subject, options)", 2, arguments);
   checkSchemaArguments(subject, options);
-  return {
+  return withSchemaChecks({
     subject,
     type: "string",
     ...options,
@@ -59,7 +63,7 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
       return utf8.encode(value);
     },
     decode: (data) => decoder.decode(data),
-  };
+  });
 }
 
 /**
@@ -78,14 +82,15 @@ export function text(subject: string, options: SchemaOptions = {}): Schema<strin
  * ```
  */
 export function int64(subject: string, options: SchemaOptions = {}): Schema<bigint | number, bigint> {
+  checkArguments("int64(subject, options)", 2, arguments);
   checkSchemaArguments(subject, options);
-  return {
+  return withSchemaChecks({
     subject,
     type: "number",
     ...options,
     encode: (value) => utf8.encode(String(toInt64(value))),
     decode: (data) => readBinaryInt64(data) ?? parseInt64(decoder.decode(data)),
-  };
+  });
 }
 
 /**
@@ -101,8 +106,9 @@ export function int64(subject: string, options: SchemaOptions = {}): Schema<bigi
  * ```
  */
 export function double(subject: string, options: SchemaOptions = {}): Schema<number> {
+  checkArguments("double(subject, options)", 2, arguments);
   checkSchemaArguments(subject, options);
-  return {
+  return withSchemaChecks({
     subject,
     type: "number",
     ...options,
@@ -114,11 +120,11 @@ export function double(subject: string, options: SchemaOptions = {}): Schema<num
       return utf8.encode(formatDouble(value));
     },
     decode: (data) => readBinaryDouble(data) ?? parseDouble(decoder.decode(data)),
-  };
+  });
 }
 
 /** The default schema of a producer. Accepts binary data or a string, and encodes strings as UTF-8. */
-export const defaultSchema: Schema<BinaryData | string, Uint8Array> = {
+export const defaultSchema: Schema<BinaryData | string, Uint8Array> = /* @__PURE__ */ withSchemaChecks({
   subject: undefined,
   encode: (payload) => {
     if (typeof payload === "string") {
@@ -128,7 +134,7 @@ export const defaultSchema: Schema<BinaryData | string, Uint8Array> = {
     return requireBytes(payload);
   },
   decode: copyBytes,
-};
+});
 
 /** Returns the bytes without copying them; the producer makes its own copy. */
 function requireBytes(data: BinaryData): Uint8Array {

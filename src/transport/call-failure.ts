@@ -1,3 +1,4 @@
+import { checkArguments } from "../lib/arguments.ts";
 import { detailsOf, withDetails } from "../lib/error-details.ts";
 
 /**
@@ -73,6 +74,7 @@ export class CallFailure extends Error {
   /** Creates a failure of the given kind. Intended for custom transports. */
   constructor(kind: FailureKind, message: string, options: CallFailureOptions = {}) {
     super(message, { cause: options.cause });
+    checkArguments("CallFailure(kind, message, options)", 3, arguments);
     this.kind = kind;
     this.status = options.status;
     this.metadata = options.metadata;

@@ -6,6 +6,7 @@ import {
   hasIntentSuffix,
   retainingSubscription,
 } from "../../consumer/dead-letters/letter-topic.ts";
+import { checkArguments } from "../../lib/arguments.ts";
 import { describe } from "../../lib/check.ts";
 import { isPlainObject } from "../../lib/cross-realm.ts";
 import { optionError } from "../../lib/error-details.ts";
@@ -47,6 +48,7 @@ export async function deployTopic(
   admin: Admin,
   definition: TopicDefinition<never, unknown>,
 ): Promise<Deployment> {
+  checkArguments("deployTopic(danube, admin, definition)", 3, arguments);
   internalsOf(danube);
   checkAdmin("admin", admin);
   const { main, deadLetters } = plansOf(definition);

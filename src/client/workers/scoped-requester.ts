@@ -1,8 +1,10 @@
 import type { ClientContext } from "../../context.ts";
 import { DanubeError } from "../../errors.ts";
 import { onAbort } from "../../lib/abort.ts";
+import { withArgumentChecks } from "../../lib/arguments.ts";
 import type { Requesters } from "../../requester/create-requester.ts";
 import type { Requester, RequesterOptions } from "../../requester/types.ts";
+import { requesterSignatures } from "../../requester/types.ts";
 import { startLeakCheck, watchRequester } from "./requester-leaks.ts";
 
 /** Restricts requesters to the request that creates them, because their reply subscription ends with that request. */
@@ -38,7 +40,7 @@ export function bindToRequest(
       }
     }
 
-    return { request, close, [Symbol.asyncDispose]: close };
+    return withArgumentChecks<Requester<T, R>>({ request, close, [Symbol.asyncDispose]: close }, requesterSignatures);
   }
 
   return { ...requesters, create };

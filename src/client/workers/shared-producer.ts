@@ -1,8 +1,9 @@
 import { closedError, withOutcome } from "../../errors.ts";
+import { checkArguments } from "../../lib/arguments.ts";
 import { nextTurn } from "../../lib/event-loop.ts";
 import type { ProducerHandle } from "../../producer/handle.ts";
 import type { MessageId } from "../../producer/message.ts";
-import { checkCloseOptions, type SendOptions } from "../../producer/options.ts";
+import { checkCloseOptions, rejectSendArguments, type SendOptions } from "../../producer/options.ts";
 import type { Producer } from "../../producer/types.ts";
 import { createWritable } from "../../producer/writable.ts";
 import type { Client } from "../create-client.ts";
@@ -43,21 +44,26 @@ export function createSharedProducer<T>(
     return context && producers.get(context);
   }
 
-  async function close(closeOptions = {}): Promise<void> {
+  async function close(this: unknown, closeOptions = {}): Promise<void> {
+    checkArguments("close(options)", 1, arguments, this);
     checkCloseOptions(closeOptions);
     closed = true;
     await findProducer()?.close(closeOptions);
   }
 
-  function send(payload: T, sendOptions?: SendOptions): Promise<MessageId> {
+  function send(payload: T, sendOptions?: SendOptions, extra?: unknown): Promise<MessageId> {
     try {
-      return getOrCreateProducer().send(payload, sendOptions);
+      return (
+        (extra !== undefined && rejectSendArguments(payload, sendOptions, extra)) ||
+        getOrCreateProducer().send(payload, sendOptions)
+      );
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  async function ready(): Promise<void> {
+  async function ready(this: unknown): Promise<void> {
+    checkArguments("ready()", 0, arguments, this);
     try {
       // Concurrent callers must reserve capacity even before the request's first send.
       return getOrCreateProducer().ready();
@@ -67,12 +73,18 @@ export function createSharedProducer<T>(
     }
   }
 
-  const flush = async () => findProducer()?.flush();
+  async function flush(this: unknown): Promise<void> {
+    checkArguments("flush()", 0, arguments, this);
+    return findProducer()?.flush();
+  }
   return {
     send,
     ready,
     // Do not delegate `writable`: the request's producer is replaced if the request idles and its context is evicted.
-    writable: (writableOptions = {}) => createWritable({ send, ready, flush }, writableOptions),
+    writable(writableOptions = {}) {
+      checkArguments("writable(options)", 1, arguments, this);
+      return createWritable({ send, ready, flush }, writableOptions);
+    },
     flush,
     close,
     topic,

@@ -1,3 +1,4 @@
+import { checkArguments } from "../../lib/arguments.ts";
 import { checkInteger, checkOneOf, checkOptions } from "../../lib/check.ts";
 
 /** Whether the broker stores unacknowledged messages. See `ProducerOptions.dispatch`. */
@@ -53,6 +54,7 @@ const optionNames = ["segmentSizeMb", "retention", "retentionSeconds"] as const 
  * ```
  */
 export function reliable(options: ReliableOptions = {}): ReliableDispatch {
+  checkArguments("reliable(options)", 1, arguments);
   checkOptions("the options of reliable()", options, optionNames);
   const { segmentSizeMb = 20, retention = "until-acknowledged", retentionSeconds = 86_400 } = options;
   checkInteger("segmentSizeMb", segmentSizeMb, 1);

@@ -1,3 +1,4 @@
+import { checkArguments, rejectArguments } from "../../lib/arguments.ts";
 import { makeSerializable } from "../../lib/bigint-json.ts";
 import { copyBytes, toBase64 } from "../../lib/bytes.ts";
 import { checkInteger, checkOptions, checkString } from "../../lib/check.ts";
@@ -96,30 +97,48 @@ export class ReceivedMessage<T> implements Message<T> {
   }
 
   get text(): () => string {
-    return () => lenientDecoder.decode(this.bytes);
+    const message = this;
+    return function (this: unknown) {
+      checkArguments("text()", 0, arguments, this);
+      return lenientDecoder.decode(message.bytes);
+    };
   }
 
   get json(): <J = unknown>() => J {
-    return <J>() => parseJson(this.text()) as J;
+    const message = this;
+    return function <J>(this: unknown) {
+      checkArguments("json()", 0, arguments, this);
+      return parseJson(message.text()) as J;
+    };
   }
 
   get reply(): Message["reply"] {
     const attempt = this.#inFlight;
-    return (payload, options) =>
-      attempt.tasks.replies.send(attempt.delivery, attempt.controller.signal, payload, options);
+    return function (payload, options) {
+      return (
+        rejectArguments("reply(payload, options)", 2, arguments) ??
+        attempt.tasks.replies.send(attempt.delivery, attempt.controller.signal, payload, options)
+      );
+    };
   }
 
   get ack(): () => void {
-    return () => this.#inFlight.onAck();
+    const attempt = this.#inFlight;
+    return function (this: unknown) {
+      checkArguments("ack()", 0, arguments, this);
+      attempt.onAck();
+    };
   }
 
   get nack(): (options?: NackOptions) => void {
-    return (options = {}) => {
+    const attempt = this.#inFlight;
+    return function (this: unknown, options = {}) {
+      checkArguments("nack(options)", 1, arguments, this);
       checkOptions("the options of nack()", options, ["delayMs", "reason"] satisfies (keyof NackOptions)[]);
       const { delayMs = 0, reason = "" } = options;
       checkInteger("delayMs", delayMs, 0);
       checkString("reason", reason);
-      this.#inFlight.onNack(options);
+      attempt.onNack(options);
     };
   }
 

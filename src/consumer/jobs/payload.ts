@@ -1,3 +1,4 @@
+import { checkArguments } from "../../lib/arguments.ts";
 import { utf8 } from "../../lib/bytes.ts";
 import { describe } from "../../lib/check.ts";
 import { asBytes } from "../../lib/cross-realm.ts";
@@ -19,12 +20,16 @@ export interface Contents {
 }
 
 export function createContents(bytes: Uint8Array): Contents {
-  const text = () => new TextDecoder().decode(bytes);
+  function text(this: unknown): string {
+    checkArguments("text()", 0, arguments, this);
+    return new TextDecoder().decode(bytes);
+  }
+  function json(this: unknown): unknown {
+    checkArguments("json()", 0, arguments, this);
+    return parseJson(text());
+  }
   // Not enumerable: postMessage cannot copy functions.
-  return Object.defineProperties(
-    { bytes },
-    { text: { value: text }, json: { value: () => parseJson(text()) } },
-  ) as Contents;
+  return Object.defineProperties({ bytes }, { text: { value: text }, json: { value: json } }) as Contents;
 }
 
 /** Copies bytes, encodes strings as UTF-8, and serializes other values as JSON. */

@@ -1,4 +1,5 @@
 import type { ConnectOptions } from "../../client/options.ts";
+import { rejectArguments } from "../../lib/arguments.ts";
 import { nodeTransports } from "../../transport/tables/node.ts";
 import { openReaderWithTransports, type Reader, type Reading } from "./reader.ts";
 
@@ -18,5 +19,8 @@ import { openReaderWithTransports, type Reader, type Reading } from "./reader.ts
  * ```
  */
 export function openReader(options: ConnectOptions | string, topic: string, readerOptions?: Reading): Promise<Reader> {
-  return openReaderWithTransports(nodeTransports, options, topic, readerOptions);
+  return (
+    rejectArguments("openReader(options, topic, readerOptions)", 3, arguments) ??
+    openReaderWithTransports(nodeTransports, options, topic, readerOptions)
+  );
 }

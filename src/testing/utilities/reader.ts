@@ -5,6 +5,7 @@ import { runWithTimeout } from "../../cluster/operations/operation-timeout.ts";
 import { brokerTopicName } from "../../cluster/topics/partition-layout.ts";
 import { createPartitionConsumer } from "../../consumer/partition/partition-consumer.ts";
 import { DanubeError, isDanubeError, topicNotFound } from "../../errors.ts";
+import { withArgumentChecks } from "../../lib/arguments.ts";
 import { checkOptions } from "../../lib/check.ts";
 import { createKeyedLock } from "../../lib/keyed-lock.ts";
 import { clearTimeout, setTimeout } from "../../lib/time.ts";
@@ -145,7 +146,7 @@ export async function openReaderWithTransports(
     const { cause } = error as DanubeError;
     throw isDanubeError(cause) ? cause : error;
   }
-  return { take: inbox.take, close };
+  return withArgumentChecks<Reader>({ take: inbox.take, close }, { take: "async (count, timeoutMs)", close: "()" });
 }
 
 /** Buffers received messages and pending `take()` calls. */

@@ -1,5 +1,6 @@
 import type { Message, NackOptions } from "../../consumer/message.ts";
 import type { HandlerContext } from "../../consumer/subscription.ts";
+import { checkArguments, directCall } from "../../lib/arguments.ts";
 import { utf8 } from "../../lib/bytes.ts";
 import { checkOptions } from "../../lib/check.ts";
 import { isBytes } from "../../lib/cross-realm.ts";
@@ -47,9 +48,13 @@ const messageMembers = [
  * ```
  */
 export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> = {}): TestMessage<T> {
+  checkArguments("createTestMessage(members)", 1, arguments);
   checkOptions("the members of createTestMessage()", members, messageMembers);
   const bytes = members.bytes ?? encode(members.payload);
-  const text = () => new TextDecoder().decode(bytes);
+  function text(this: unknown): string {
+    checkArguments("text()", 0, arguments, this);
+    return new TextDecoder().decode(bytes);
+  }
   const replies: unknown[] = [];
   let outcome: TestMessage["outcome"];
   let nackOptions: NackOptions | undefined;
@@ -65,11 +70,16 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
     payload: bytes as T,
     bytes,
     text,
-    json: () => JSON.parse(text()),
+    json() {
+      checkArguments("json()", 0, arguments, this);
+      return JSON.parse(text());
+    },
     ack() {
+      checkArguments("ack()", 0, arguments, this);
       outcome ??= "ack";
     },
     nack(options = {}) {
+      checkArguments("nack(options)", 1, arguments, this);
       checkOptions("the options of nack()", options, ["delayMs", "reason"]);
       if (outcome === undefined) {
         outcome = "nack";
@@ -77,6 +87,7 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
       }
     },
     async reply(payload, options = {}) {
+      checkArguments("reply(payload, options)", 2, arguments);
       checkOptions("the options of reply()", options, ["schema", "attributes"]);
       replies.push(payload);
     },
@@ -103,11 +114,13 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
  * ```
  */
 export function createTestContext(members: Partial<HandlerContext> = {}): TestContext {
+  checkArguments("createTestContext(members)", 1, arguments);
   checkOptions("the members of createTestContext()", members, ["signal", "checkpoint", "checkpoints"]);
   const checkpoints: unknown[] = [];
   return {
     signal: new AbortController().signal,
     async checkpoint(value) {
+      checkArguments("checkpoint(value)", 1, arguments, directCall);
       checkpoints.push(value);
     },
     ...members,
