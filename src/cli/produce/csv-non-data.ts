@@ -19,12 +19,10 @@ export function readRowCount(texts: Texts): number | undefined {
   return count ? Number(count) : undefined;
 }
 
-/** Whether a record underlines the header. A lone dash under a longer name is a missing value instead. */
-export function isUnderline(texts: Texts, names: Texts): boolean {
-  return (
-    texts.every((text) => /^[-+|:\s]*$/.test(text)) &&
-    (texts.some((text) => text.includes("--")) || names.every((name, i) => name.length === 1 && texts[i] === "-"))
-  );
+/** Whether a record consists of dashes. A lone dash is a missing value, unless it underlines a one-letter header. */
+export function isDashes(texts: Texts, names: Texts): boolean {
+  const text = texts.join("");
+  return /^[-+|:\s]*$/.test(text) && (/-.*-/.test(text) || (text === "-" && names.join("").length === 1));
 }
 
 /**

@@ -3,7 +3,7 @@
 import { normalizeName } from "./column-names.ts";
 import type { Table } from "./columns.ts";
 import { textsOf } from "./csv-cells.ts";
-import { isAboveNumbers, isUnderline, readRowCount } from "./csv-non-data.ts";
+import { isAboveNumbers, isDashes, readRowCount } from "./csv-non-data.ts";
 import { countFilled, findHeader, hasNumber, isComment } from "./csv-title.ts";
 import { TotalsDetector } from "./csv-totals.ts";
 import { isMostOf } from "./header-columns.ts";
@@ -163,7 +163,7 @@ class RowFilter {
       return undefined;
     }
     const isFirst = this.#counts.rows === 0;
-    if (isFirst && isUnderline(texts, this.#names)) {
+    if (isFirst && isDashes(texts, this.#names)) {
       return this.#skip(line, "a row of dashes; --non-data send keeps it");
     }
     if (texts.length === 1 && this.#width > 1) {

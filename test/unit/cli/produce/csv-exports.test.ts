@@ -298,7 +298,7 @@ describe.each(allModes)("the output of a database client, for %s", (mode) => {
     expect(resumed).toMatchObject({ code: 0, payloads: [] });
   });
 
-  test.each(["--,--------,---------", "----+----------+-----", ":--, --- ,--:"])(
+  test.each(["--,--------,---------", "----+----------+-----", ":--, --- ,--:", "-,-,-"])(
     "loses its dashes %s",
     async (dashes) =>
       expectPayloadsOf(mode, clean, await modes[mode](`${header}${dashes}\n${rows}`), 0, /line 2 .* --non-data send/),
@@ -330,6 +330,7 @@ describe("the count below a single column", () => {
     [" email \n-------\n a\n(1 row)\n\n", [" a"]],
     ["email\na\n\nb\n(3 rows)", ["a", "b"]],
     ["email\r\n-----\r\na\r\n\r\n(1 rows affected)\r\n", ["a"]],
+    ["n\n-\n5\n\n(1 row(s) affected)\n", ["5"]],
     ["email\n(0 rows)\n", []],
   ])("is skipped in %j", async (text, payloads) => {
     const stderr = expect.stringMatching(/which is a count of the rows; --non-data send/);
@@ -386,7 +387,7 @@ test.each([
   ["name", "Ann", "(1 row)", "Bo"],
   ["name,city", "Ann,Oslo"],
   ["name,city,note", "Ann,Oslo", "Bo,,", "Cy,Riga,(2 rows)"],
-  ["day,rate", "-,-", "1,2"],
+  ["day,rate", "-,", "1,2"],
   ["day,rate", "NA,NA", "1,2"],
   ["day,rate", "open,open", "1,2"],
   ["day,rate,sum", "NA,null,\\N", "1,2,3"],
