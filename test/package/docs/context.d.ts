@@ -1,4 +1,5 @@
 // Globals that code snippets in the docs assume. docs.test.ts compiles each block together with this file.
+/// <reference lib="esnext.temporal" />
 
 /** The client from the README's first example. */
 declare const danube: import("@danube-messaging/client").Danube;
