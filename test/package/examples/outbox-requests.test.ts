@@ -19,6 +19,7 @@ test("an order is transformed once, a repeated one is accepted, and a different 
   const edit = (file: string, from: string, to: string) =>
     writeFileSync(join(folder.path, file), readFileSync(join(folder.path, file), "utf8").replace(from, to));
   edit("config.ts", "total: z.number(),", fields);
+  edit("config.ts", "schema: Order,", '$& asPassed: ["total"],');
   edit("consumer.ts", "await saveInvoice(", "console.log([message.payload.account + 1n, message.payload.gift]); $&");
 
   await using postgres = await startPostgres();

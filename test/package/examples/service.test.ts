@@ -108,6 +108,7 @@ test.for(runtimes)("%s: the consumer receives each transform, bigint and string 
   const fields =
     "total: z.string().transform((euros) => Number(euros) * 100), account: z.bigint(), gift: z.stringbool(),";
   release("config.ts", "total: z.number(),", fields);
+  release("config.ts", "schema: Order,", '$& asPassed: ["total"],');
   release("billing.ts", "await saveInvoice(", "console.error(String([payload.account + 1n, payload.gift])); $&");
   await (await start("deploy")).result;
   const [consumer, { statusOf }] = await Promise.all([start("consumer"), start("publisher")]);

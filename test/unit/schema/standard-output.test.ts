@@ -1,6 +1,5 @@
 // A producer publishes its schema's output, except that a member with another name or type travels as it was passed.
 
-import { toStandardJsonSchema } from "@valibot/to-json-schema";
 import { type } from "arktype";
 import * as v from "valibot";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -12,8 +11,8 @@ import { isPlainSchema } from "../../../src/schema/json/standard/output/plain-sc
 type Row = Record<string, never>;
 type Case = [name: string, schema: StandardSchema, value: unknown];
 
-const stored = (schema: StandardSchema, value: unknown) =>
-  JSON.parse(new TextDecoder().decode(json("events", { schema }).encode(value)));
+const stored = (schema: StandardSchema, value: unknown, asPassed?: string[]) =>
+  JSON.parse(new TextDecoder().decode(json("events", { schema, asPassed }).encode(value)));
 const mask = (card: string) => card.slice(-4).padStart(card.length, "*");
 const uuid = () => crypto.randomUUID();
 const toCents = (dollars: number) => dollars * 100;
@@ -57,7 +56,7 @@ test.each<[...Case, expected: unknown]>([
     "a mask beside a catch",
     z.object({ card: z.unknown().transform(() => "***"), level: z.string().min(3).catch("low") }),
     { card: "4111", level: "x" },
-    { card: "***", level: "x" },
+    { card: "***", level: "low" },
   ],
   [
     "a truncated date",
@@ -154,37 +153,17 @@ test.each<Case>([
     { user_id: "7", created_at: new Date().toJSON() },
   ],
   [
-    "an envelope",
-    z.object({ id: z.string(), data: z.object({ id: z.string() }) }).transform(({ data }) => data),
-    { id: "envelope", data: { id: "order" } },
-  ],
-  [
-    "an upcast",
-    z
-      .object({ version: z.literal(1), name: z.string() })
-      .transform(({ name }) => ({ version: 2, words: name.split(" ") })),
-    { version: 1, name: "a b" },
-  ],
-  [
     "an enum in upper case",
     z.object({ status: z.enum(["paid"]).transform((s) => s.toUpperCase()) }),
     { status: "paid" },
   ],
   ["a conversion to a date", z.object({ at: z.number().transform((s) => new Date(s * 1_000)) }), { at: 5 }],
-  ["a conversion to a list", z.object({ tags: z.string().transform((tags) => tags.split(",")) }), { tags: "a,b" }],
-  ["a list of another type", z.array(z.string()).transform((list) => list.map(Number).filter(Boolean)), ["1", "x"]],
   ["a dictionary's entries", z3.record(z3.number()).transform(Object.entries), wide(300)],
   ["a dictionary's keys", z3.record(z3.number()).transform(Object.keys), wide(300)],
   [
     "a dictionary's sum",
     z.record(z.string(), z.number()).transform((all) => Object.values(all).reduce((a, b) => a + b)),
     wide(300),
-  ],
-  ["a class", z.object({ unit: z.string().optional() }).transform((parts) => new Money(parts)), { unit: "JPY" }],
-  [
-    "a class in Zod 3",
-    z3.object({ unit: z3.string().optional() }).transform((parts) => new Money(parts)),
-    { unit: "JPY" },
   ],
   [
     "null that becomes undefined",
@@ -195,21 +174,6 @@ test.each<Case>([
         .transform((at) => at ?? undefined),
     }),
     { at: null },
-  ],
-  [
-    "a value that Zod catches",
-    z.object({
-      status: z
-        .string()
-        .regex(/^paid$/)
-        .catch("unknown"),
-    }),
-    { status: "refunded" },
-  ],
-  [
-    "a value that Valibot replaces",
-    toStandardJsonSchema(v.object({ n: v.fallback(v.pipe(v.number(), v.maxValue(5)), 0) })),
-    { n: 7 },
   ],
   ["a constant default", z.object({ id: z.string(), unit: z.string().default("ct") }), { id: "a" }],
   [
@@ -223,40 +187,13 @@ test.each<Case>([
     { id: "a" },
   ],
   [
-    "a filtered list of converted items",
-    z
-      .array(z.object({ id: z.string(), n: z.string().transform(Number) }))
-      .transform((items) => items.filter(({ n }) => n)),
-    [
-      { id: "a", n: "0" },
-      { id: "b", n: "2" },
-    ],
-  ],
-  [
     "a class with a member of the same name",
     z
       .object({ amount: z.number() })
       .transform(({ amount }) => Object.assign(new Money(0), { amount: toCents(amount) })),
     { amount: 2 },
   ],
-  [
-    "an instance whose toJSON hides its members",
-    z
-      .object({ token: z.string().optional() })
-      .transform((parts) => Object.assign(new Money(parts), { toJSON: () => "***" })),
-    { token: "t" },
-  ],
-  [
-    "a placeholder",
-    z.object({ note: z.string().transform((text) => (text === "N/A" ? undefined : text)) }),
-    { note: "N/A" },
-  ],
   ["a sum in Zod 3", z3.record(z3.number()).transform((all) => Object.values(all).reduce((a, b) => a + b)), wide(300)],
-  [
-    "an untyped member of a class",
-    z.object({ meta: z.unknown().optional() }).transform((parts) => new Money(parts)),
-    { meta: "a" },
-  ],
   [
     "an upcast to another branch",
     z.union([
@@ -282,7 +219,83 @@ test.each<Case>([
   expect(stored(schema, value)).toEqual(value);
 });
 
-const unrepeatable = /^.*#\/amount: a transform keeps this member's name and type.* give the result another name/;
+test.each<[...Case, entry: string]>([
+  [
+    "an envelope",
+    z.object({ id: z.string(), data: z.object({ id: z.string() }) }).transform(({ data }) => data),
+    { id: "envelope", data: { id: "order" } },
+    "id",
+  ],
+  [
+    "an upcast",
+    z
+      .object({ version: z.literal(1), name: z.string() })
+      .transform(({ name }) => ({ version: 2, words: name.split(" ") })),
+    { version: 1, name: "a b" },
+    "name",
+  ],
+  [
+    "a conversion to a list",
+    z.object({ tags: z.string().transform((tags) => tags.split(",")) }),
+    { tags: "a,b" },
+    "tags",
+  ],
+  [
+    "a list of another type",
+    z.array(z.string()).transform((list) => list.map(Number).filter(Boolean)),
+    ["1", "x"],
+    "#",
+  ],
+  [
+    "a class",
+    z.object({ unit: z.string().optional() }).transform((parts) => new Money(parts)),
+    { unit: "JPY" },
+    "unit",
+  ],
+  [
+    "a class in Zod 3",
+    z3.object({ unit: z3.string().optional() }).transform((parts) => new Money(parts)),
+    { unit: "JPY" },
+    "unit",
+  ],
+  [
+    "a filtered list of converted items",
+    z
+      .array(z.object({ id: z.string(), n: z.string().transform(Number) }))
+      .transform((items) => items.filter(({ n }) => n)),
+    [
+      { id: "a", n: "0" },
+      { id: "b", n: "2" },
+    ],
+    "#",
+  ],
+  [
+    "an instance whose toJSON hides its members",
+    z
+      .object({ token: z.string().optional() })
+      .transform((parts) => Object.assign(new Money(parts), { toJSON: () => "***" })),
+    { token: "t" },
+    "token",
+  ],
+  [
+    "a placeholder",
+    z.object({ note: z.string().transform((text) => (text === "N/A" ? undefined : text)) }),
+    { note: "N/A" },
+    "note",
+  ],
+  [
+    "an untyped member of a class",
+    z.object({ meta: z.unknown().optional() }).transform((parts) => new Money(parts)),
+    { meta: "a" },
+    "meta",
+  ],
+])("publishes the passed value for %s only if it is listed", (_, schema, value, entry) => {
+  expect(() => stored(schema, value)).toThrow("does not contain this string");
+  expect(stored(schema, value, [entry])).toEqual(value);
+});
+
+const unrepeatable =
+  /^.*#\/amount: a transform keeps this member's name and type.* give the result another name.* stored in full.* secret before send/;
 const required = /#\/hash: a transform removes this member.* make it optional/;
 
 test.each<[...Case, problem: RegExp]>([

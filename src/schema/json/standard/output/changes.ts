@@ -1,30 +1,34 @@
 import { classOf } from "../../../../lib/cross-realm.ts";
-import { fallback } from "../strip/strippers.ts";
+import { Fallback } from "../strip/fallback.ts";
 import { type Container, findDifferences, isContainer, isSameData, memberOf, ownMember, type Path } from "../values.ts";
 import type { Edit } from "./edits.ts";
 
-/** What a schema has done to the members of a value. A scalar that it gives another type is not listed. */
+/** What a schema has done to the members of a value. */
 export interface Changes {
   /** The members that the output has not in their place. They may have been renamed. */
   readonly removed: Path[];
   readonly added: Edit[];
   /** The members that have kept their name and type, but not their value. */
   readonly replaced: Edit[];
+  /** The scalars that have become a value of another type. That includes `null`. */
+  readonly retyped: Edit[];
   /** The objects and arrays that have become something else, such as a `Set` or a number. */
   readonly converted: Path[];
 }
 
-/** @param fallbacks A copy of `source` in which {@link fallback} marks the values that a `catch` replaces. */
+/** @param fallbacks A copy of `source` in which a {@link Fallback} marks the values that a `catch` replaces. */
 export function findChanges(source: unknown, output: unknown, fallbacks: unknown): Changes {
-  const changes: Changes = { removed: [], added: [], replaced: [], converted: [] };
+  const changes: Changes = { removed: [], added: [], replaced: [], retyped: [], converted: [] };
   const path: string[] = [];
 
   function visit(before: unknown, after: unknown, marks: unknown): void {
-    if (marks === fallback) {
+    if (marks instanceof Fallback) {
       return;
     }
     if (!isContainer(before)) {
-      if (classOf(before) === classOf(after) && findDifferences(before, after).length > 0) {
+      if (classOf(before) !== classOf(after)) {
+        changes.retyped.push({ path: [...path], value: after });
+      } else if (findDifferences(before, after).length > 0) {
         changes.replaced.push({ path: [...path], value: after });
       }
     } else if (Array.isArray(before) && Array.isArray(after)) {
@@ -51,7 +55,7 @@ export function findChanges(source: unknown, output: unknown, fallbacks: unknown
     for (const [key, member] of Object.entries(before)) {
       if (member !== undefined && ownMember(after, key) !== undefined) {
         visitMember(key, member, after[key], marks);
-      } else if (member !== undefined && memberOf(marks, key) !== fallback) {
+      } else if (member !== undefined && !(memberOf(marks, key) instanceof Fallback)) {
         changes.removed.push([...path, key]);
       }
     }

@@ -1,4 +1,5 @@
 import { stringifyWithBigints } from "../../../../lib/json.ts";
+import { foldText } from "./shown-strings.ts";
 
 /** What a library's JSON Schema says about members. They are known by name only, wherever they occur. */
 export interface Declarations {
@@ -7,11 +8,13 @@ export interface Declarations {
   readonly required: ReadonlySet<string>;
   /** The values of all enums and literals. They are part of the schema, and so cannot be secret. */
   readonly literals: ReadonlySet<unknown>;
+  /** The strings among them, as {@link foldText} returns them. */
+  readonly foldedLiterals: ReadonlySet<string>;
 }
 
-/** `definition` is `undefined` if the library provides no JSON Schema. */
-export function findDeclarations(definition: unknown): Declarations {
-  const found = { optional: new Map<string, string[]>(), required: new Set<string>(), literals: new Set<unknown>() };
+/** `definition` is `undefined` if the library provides no JSON Schema. `enumValues` are those known from elsewhere. */
+export function findDeclarations(definition: unknown, enumValues: Iterable<unknown> = []): Declarations {
+  const found = { optional: new Map<string, string[]>(), required: new Set<string>(), literals: new Set(enumValues) };
 
   function visit(node: unknown): void {
     if (typeof node !== "object" || node === null) {
@@ -33,5 +36,6 @@ export function findDeclarations(definition: unknown): Declarations {
   }
 
   visit(definition);
-  return found;
+  const texts = [...found.literals].filter((literal) => typeof literal === "string");
+  return { ...found, foldedLiterals: new Set(texts.map(foldText)) };
 }

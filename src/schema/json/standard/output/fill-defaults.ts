@@ -1,6 +1,6 @@
-import { stringifyWithBigints } from "../../../../lib/json.ts";
+import { isObject, stringifyWithBigints } from "../../../../lib/json.ts";
 import { hasCurrentTime, isGenerated } from "../defaults.ts";
-import { isContainer, isJsonPrimitive, type Path, valueAt } from "../values.ts";
+import { findDifferences, isContainer, isJsonPrimitive, type Path, valueAt } from "../values.ts";
 import { type Edit, groupByName, keyOf } from "./edits.ts";
 import type { Publication } from "./publication.ts";
 
@@ -13,8 +13,9 @@ interface Default extends Edit {
 const maxOtherNames = 16;
 
 /**
- * Publishes the generated defaults, so that every consumer and delivery has the same values. Constant ones are left to
- * consumers, because a topic may enforce an older definition that does not allow the member.
+ * Publishes the values that are generated for a missing member or `null`, so that every consumer and delivery has the
+ * same ones. Constant defaults are left to consumers, because a topic may enforce an older definition that does not
+ * allow the member.
  */
 export function fillDefaults(publication: Publication): void {
   const { source, trials } = publication;
@@ -43,19 +44,34 @@ function isRandom({ trials }: Publication, { value, shownAt }: Default): boolean
   return !hasCurrentTime(value) && isGenerated(value, valueAt(trials.repeat(), shownAt));
 }
 
-/** Returns the defaults under the name of each missing member that has no constant default. */
-function underOtherNames({ declarations, trials }: Publication, defaults: readonly Default[]): Default[][] {
+/** Returns the defaults under the name of each member that is `null`, or missing without a constant default. */
+function underOtherNames(
+  { declarations, trials }: Publication,
+  defaults: readonly [Default, ...Default[]],
+): Default[][] {
   const names = [...declarations.optional].flatMap(([name, constants]) => (constants.length === 0 ? name : []));
-  return names
+  return [...new Set([...nullSiblingsOf(trials.value, defaults[0].path), ...names])]
     .map((name) => defaults.map((edit) => ({ ...edit, path: [...edit.path.slice(0, -1), name] })))
-    .filter((renamed) => renamed.every(({ path }) => valueAt(trials.value, path) === undefined))
+    .filter((renamed) => renamed.every(({ path }) => isAbsent(valueAt(trials.value, path))))
     .slice(0, maxOtherNames);
+}
+
+function isAbsent(value: unknown): boolean {
+  return value === undefined || value === null;
+}
+
+function nullSiblingsOf(root: unknown, path: Path): string[] {
+  const parent = valueAt(root, path.slice(0, -1));
+  return isObject(parent) ? Object.keys(parent).filter((key) => parent[key] === null) : [];
 }
 
 function findDefaults({ source, isStripped, declarations, changes, census, trials }: Publication): Default[] {
   const { optional } = declarations;
   const isRenaming = !isStripped || changes.removed.length > 0;
   const overwritten = new Map<string, boolean>();
+  const nullNames = new Map(
+    changes.removed.filter((path) => valueAt(source, path) === null).map((path) => [fold(keyOf(path)), keyOf(path)]),
+  );
   let secondOutput: unknown;
 
   function looksGenerated({ path, value }: Edit): boolean {
@@ -70,17 +86,30 @@ function findDefaults({ source, isStripped, declarations, changes, census, trial
     if (census.isFromInput(value)) {
       return false;
     }
+    return isGenerated(value, secondValueAt(path));
+  }
+
+  function secondValueAt(path: Path): unknown {
     secondOutput ??= trials.repeat();
-    return isGenerated(value, valueAt(secondOutput, path));
+    return valueAt(secondOutput, path);
+  }
+
+  /** Whether a `catch` that the client cannot see has generated the value. A converted time is not generated. */
+  function isRandomFallback({ path, value }: Edit): boolean {
+    return !isStripped && findDifferences(value, secondValueAt(path)).length > 0;
   }
 
   /** Whether a transform sets the member to the current time even if the input has it, which a default does not. */
-  function isOverwritten({ path }: Edit): boolean {
+  function isOverwritten({ path, value }: Edit): boolean {
     const key = keyOf(path);
     if (!overwritten.has(key)) {
+      const isNowIn = (output: unknown) => hasCurrentTime(valueAt(output, path));
       overwritten.set(
         key,
-        (!optional.has(key) || isRenaming) && hasCurrentTime(valueAt(trials.probe([path]).value, path)),
+        (!optional.has(key) || isRenaming) &&
+          isNowIn(trials.probe([path]).value) &&
+          // A `catch` replaces the probe too, but keeps a valid time.
+          isNowIn(trials.outputWith({ path, value: earlierThan(value) })),
       );
     }
     return overwritten.get(key) === true;
@@ -88,18 +117,36 @@ function findDefaults({ source, isStripped, declarations, changes, census, trial
 
   /** Finds the missing member from which a change of case has made this one, as `created_at` for `createdAt`. */
   function findFormerPath({ path }: Edit): Path | undefined {
-    const name = [...optional.keys()].find((name) => name !== keyOf(path) && fold(name) === fold(keyOf(path)));
+    const folded = fold(keyOf(path));
+    const name =
+      [...optional.keys()].find((name) => name !== keyOf(path) && fold(name) === folded) ?? nullNames.get(folded);
     const former = name === undefined ? undefined : [...path.slice(0, -1), name];
-    return former && valueAt(source, former) === undefined ? former : undefined;
+    return former && isAbsent(valueAt(source, former)) ? former : undefined;
   }
 
-  return changes.added
+  const replacesNull = ({ path }: Edit) => valueAt(source, path) === null;
+  const defaults = [...changes.added, ...changes.retyped.filter(replacesNull)]
     .filter(isData)
     .filter(looksGenerated)
     .flatMap((edit): Default[] => {
       const path = findFormerPath(edit) ?? (isOverwritten(edit) ? undefined : edit.path);
       return path ? [{ path, value: edit.value, shownAt: edit.path }] : [];
     });
+  const fallbacks = changes.retyped.filter((edit) => !replacesNull(edit) && isRandomFallback(edit) && isData(edit));
+  return [...defaults, ...fallbacks.map((edit) => ({ ...edit, shownAt: edit.path }))];
+}
+
+/** Returns the JSON form of a time that is days or years before this one. */
+function earlierThan(time: unknown): unknown {
+  return JSON.parse(stringifyWithBigints(time) as string, (_, part: unknown) => {
+    if (!hasCurrentTime(part) || typeof part === "object") {
+      return part;
+    }
+    // Going back four years keeps February 29 valid.
+    return typeof part === "number"
+      ? part - 200_000_000
+      : String(part).replace(/^\d{4}/, (year) => `${Number(year) - 4}`);
+  });
 }
 
 function fold(name: string): string {

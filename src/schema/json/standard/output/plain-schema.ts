@@ -23,8 +23,13 @@ function mayChangeInZod(part: unknown): boolean {
 }
 
 function mayChangeInValibot(part: unknown): boolean {
-  const { kind, type, fallback, default: defaultValue } = Object(part);
-  return kind === "transformation" || type === "lazy" || (fallback ?? defaultValue) !== undefined;
+  const { kind, type, default: defaultValue } = Object(part);
+  return (
+    kind === "transformation" ||
+    type === "lazy" ||
+    defaultValue !== undefined ||
+    (kind === "schema" && "fallback" in Object(part))
+  );
 }
 
 function mayChangeInArkType({ kind, inner }: ArkNode): boolean {

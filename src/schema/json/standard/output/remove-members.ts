@@ -126,7 +126,9 @@ export function removeMembers(publication: Publication, mayRename: () => boolean
   }
 
   if (!isStripped || census.isOutputVisible) {
-    search([...changes.removed, ...changes.converted.flatMap(membersAt)]);
+    // A generated value has replaced these.
+    const isFilled = (path: Path) => valueAt(source, path) === null && valueAt(trials.value, path) !== null;
+    search([...changes.removed.filter((path) => !isFilled(path)), ...changes.converted.flatMap(membersAt)]);
   }
 }
 

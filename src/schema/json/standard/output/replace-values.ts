@@ -6,7 +6,7 @@ import { isPublic, type Publication } from "./publication.ts";
 import type { Trial } from "./trials.ts";
 
 const unrepeatable =
-  "a transform keeps this member's name and type, but changes or rejects its own result; give the result another name, or convert the value outside the schema";
+  "a transform keeps this member's name and type, but changes or rejects its own result; convert the value before send(), or give the result another name. A renamed member is stored in full, so transform a secret before send()";
 
 /**
  * Publishes the values that a transform has changed in place, such as masks. Consumers apply the transform again, so it

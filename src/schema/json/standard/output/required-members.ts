@@ -1,3 +1,4 @@
+import { locate } from "../as-passed.ts";
 import { type Path, valueAt } from "../values.ts";
 import { type Edit, groupByName } from "./edits.ts";
 import { isPublic, type Publication } from "./publication.ts";
@@ -17,7 +18,7 @@ export function mayRename({ source, changes, census, trials }: Publication): boo
 
 /** Rejects a message that still has a member which the schema requires, only to remove it. */
 export function checkRemainingMembers(publication: Publication, mayRename: () => boolean): void {
-  const { changes, census, trials, rejection } = publication;
+  const { changes, census, trials, isListed, rejection } = publication;
   const isInvalidWithout = (paths: readonly Path[]) =>
     trials.try(paths.map((path) => ({ path }))).candidate.violation !== undefined;
 
@@ -35,7 +36,9 @@ export function checkRemainingMembers(publication: Publication, mayRename: () =>
     );
   }
 
-  const remaining = census.isOutputVisible ? changes.removed.filter(mayBeSecret) : [];
+  const remaining = census.isOutputVisible
+    ? changes.removed.filter(mayBeSecret).filter((path) => !isListed(locate(trials.value, path)))
+    : [];
   // A member whose absence only changes the output has been used, rather than removed.
   if (remaining.length === 0 || mayRename() || !isInvalidWithout(remaining)) {
     return;

@@ -1,4 +1,4 @@
-import { isTypeError } from "../../../../lib/cross-realm.ts";
+import { classOf, isTypeError } from "../../../../lib/cross-realm.ts";
 import { issuePaths } from "../issues.ts";
 import type { ValidationResult } from "../standard-schema.ts";
 import { findDifferences, type Path, valueAt } from "../values.ts";
@@ -59,7 +59,10 @@ export class Trials {
       return { value, candidate, failures: paths.length > 0 ? paths : [[]] };
     }
     const differences = findDifferences(candidate.value, this.output);
-    const isFixed = overlapping(differences.length > 0 ? fixed : []);
+    const isSettled = overlapping(differences.length > 0 ? fixed : []);
+    // A random value keeps its type. If a salted hash is gone, the edit has removed what it was made of.
+    const isFixed = (path: Path) =>
+      isSettled(path) || classOf(valueAt(candidate.value, path)) !== classOf(valueAt(this.output, path));
     const failures = [
       ...differences.filter(isFixed),
       ...this.#withoutNoise(differences.filter((path) => !isFixed(path))),
@@ -100,6 +103,11 @@ export class Trials {
   /** Whether the message is valid with this member, which may be any value. */
   accepts(edit: Edit): boolean {
     return this.#checkWith([edit]).violation === undefined;
+  }
+
+  /** Returns the output for the message with this member. */
+  outputWith(edit: Edit): unknown {
+    return this.#checkWith([edit]).value;
   }
 
   /** Validates the message with values that only an undeclared or untyped member accepts. */
