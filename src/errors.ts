@@ -1,4 +1,4 @@
-import { checkArguments } from "./lib/arguments.ts";
+import { checkArguments, directCall } from "./lib/arguments.ts";
 import { bunBuildHint } from "./lib/bun-build-hint.ts";
 import { detailsOf, withDetails } from "./lib/error-details.ts";
 import { sanitizeText } from "./lib/safe-text.ts";
@@ -122,6 +122,13 @@ const retryableCodes: ReadonlySet<DanubeErrorCode> = new Set(["TIMEOUT", "UNAVAI
  * ```
  */
 export class DanubeError extends Error {
+  static {
+    // The NestJS package can import only the public API, and every entry point exports this class.
+    Object.defineProperty(DanubeError, Symbol.for("@danube-messaging/client/check-arguments"), {
+      value: (form: string, count: number, args: IArguments) => checkArguments(form, count, args, directCall),
+    });
+  }
+
   /** Always `"DanubeError"`. */
   override readonly name: string = "DanubeError";
   /** Stable identifier of the failure. */

@@ -2,9 +2,9 @@
 // Public functions therefore reject them. They are also used as callbacks, whose callers pass arguments that the
 // application never wrote, so the rule has to tell the two apart.
 
-import { isPlainObject } from "./cross-realm.ts";
+import { classOf, isPlainObject } from "./cross-realm.ts";
 
-/** A receiver for functions after whose argument a number is a setting rather than an index, such as a port. */
+/** A receiver that makes a call count as direct, so that a port after a host name is not taken for an index. */
 export const directCall: unique symbol = Symbol();
 
 /**
@@ -91,16 +91,13 @@ function ignoresArgument(args: readonly unknown[], count: number, isDirect: bool
   return isDirect || args.length > 2 || !(Number.isInteger(second) || hasOnly(second, "signal"));
 }
 
-/** Whether the arguments are those of `map` or `forEach`: a value, its key, and the collection that holds it. */
+/** Whether the arguments end like those of `map` or `forEach`: a value, its key, and the collection that holds it. */
 function isIteration(args: readonly unknown[]): boolean {
-  const [value, key] = args;
-  const collection = Object(args[2]);
-  return (
-    args.length === 3 &&
-    (Number.isInteger(key) && (key as number) < collection.length
-      ? Object.is(collection[key as number], value)
-      : collection.has?.(key) === true)
-  );
+  const [value, key, third] = args.slice(-3);
+  const collection = Object(third);
+  return /^(Map|Set)$/.test(classOf(third))
+    ? collection.has(key)
+    : Number.isInteger(key) && (key as number) in collection && Object.is(collection[key as number], value);
 }
 
 /** Whether `value` is what a listener or a hook receives: a signal's name, an event, an error or a context. */

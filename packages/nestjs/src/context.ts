@@ -1,5 +1,6 @@
 import type { HandlerContext, Message } from "@danube-messaging/client";
 import { BaseRpcContext } from "@nestjs/microservices";
+import { checkArguments } from "./arguments.ts";
 
 /** The handler context that `@Ctx()` injects. */
 export class DanubeContext extends BaseRpcContext<[Message<unknown>, HandlerContext, string]> {
@@ -18,6 +19,7 @@ export class DanubeContext extends BaseRpcContext<[Message<unknown>, HandlerCont
 
   /** Returns the pattern that the handler is registered for. An object pattern is returned as a JSON string. */
   getPattern(): string {
+    checkArguments("getPattern()", 0, arguments);
     return this.args[2];
   }
 
@@ -26,6 +28,7 @@ export class DanubeContext extends BaseRpcContext<[Message<unknown>, HandlerCont
    * NestJS dispatch hook added. It excludes internal attributes, whose names start with `x-danube-` or `x-nest-`.
    */
   getMetadata(): Record<string, string> | undefined {
+    checkArguments("getMetadata()", 0, arguments);
     const entries = Object.entries(this.message.attributes).filter(([name]) => !/^x-(danube|nest)-/.test(name));
     return entries.length > 0 ? Object.fromEntries(entries) : undefined;
   }
