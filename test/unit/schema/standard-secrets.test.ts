@@ -280,6 +280,8 @@ describe("catch", () => {
     ["an object in the place of an enum", z.enum(["paid"]).catch("paid"), { card }, "paid"],
     ["Valibot", toStandardJsonSchema(v.object({ card: v.fallback(ValibotDigits, "0") })), { card }, { card: "0" }],
     ["null in Valibot", v.object({ card: v.fallback(v.nullable(ValibotDigits), null) }), { card }, { card: null }],
+    ["a single literal", z.literal("***").nullable().catch("***"), card, "***"],
+    ["a single literal in Valibot", v.fallback(v.union([v.literal("***"), v.null()]), "***"), card, "***"],
     ["Zod 3", z3.object({ n: z3.number().catch(0) }), { n: card }, { n: 0 }],
     ["a list in Zod 3", z3.array(z3.number()).nullable().catch(null), [card], null],
   ])("publishes the fallback for %s", (_, standard, value, expected) => {

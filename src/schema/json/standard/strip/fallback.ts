@@ -18,6 +18,7 @@ export interface Catch {
   readonly schema: StandardSchema;
   /** The schema without its fallback. */
   readonly inner: StandardSchema;
+  /** Whether that is an enum or a union of literals. A single literal is not, and may be there to blank a secret. */
   readonly isEnum: boolean;
 }
 
