@@ -40,7 +40,7 @@ test.each<[string, unknown, unknown]>([
   ["duration", Duration.from({ microseconds: 2_000 }), span(0, 0, 2)],
   ["duration", Duration.from({ milliseconds: 2 ** 32 - 1 }), span(0, 0, 2 ** 32 - 1)],
   ["duration", span(1, 2, 3), span(1, 2, 3)],
-])("writes a %s from %s, without the global Temporal", (logicalType, at, expected) => {
+])("writes a %s without the global Temporal (%#)", (logicalType, at, expected) => {
   vi.stubGlobal("Temporal", undefined);
   const type = typeOf(logicalType);
   const untyped = { ...type, logicalType: undefined };
