@@ -56,7 +56,7 @@ async function expectRejection(name: string, declaration: string, invoke: Method
     error = await (invoke(...args) as Promise<unknown>).catch((reason) => reason);
   } else {
     expect(() => invoke(...args), name).toThrow();
-    error = await Promise.try(invoke, ...args).catch((reason) => reason);
+    error = await (async () => invoke(...args))().catch((reason) => reason);
   }
   expect(error, name).toBeInstanceOf(TypeError);
   expect((error as Error).message, name).toMatch(new RegExp(`^too many arguments for ${name}\\(\\); .* as ${name}\\(`));
@@ -225,7 +225,7 @@ test("every class and method of the NestJS package rejects an extra argument", a
   for (const object of [client, server, context]) {
     const names = Object.getOwnPropertyNames(Object.getPrototypeOf(object));
     for (const name of names.filter((name) => typeof object[name] === "function" && !calledByNest.includes(name))) {
-      await expect(Promise.try(call, object, name, undefined, undefined, setting)).rejects.toThrow(`for ${name}()`);
+      await expect(async () => call(object, name, undefined, undefined, setting)).rejects.toThrow(`for ${name}()`);
     }
   }
   expect(() => client.emit("orders", 1, { key: "k" })).toThrow("emit(pattern, new DanubeRecord(data, options))");

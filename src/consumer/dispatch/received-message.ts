@@ -96,10 +96,14 @@ export class ReceivedMessage<T> implements Message<T> {
     return schemaId === undefined ? undefined : makeSerializable({ schemaId, version });
   }
 
+  // These methods test for extra arguments first, because passing `arguments` on allocates it. Without a receiver, they
+  // are callbacks, as in `handle(message).then(message.ack)`.
   get text(): () => string {
     const message = this;
     return function (this: unknown) {
-      checkArguments("text()", 0, arguments, this);
+      if (this !== undefined && arguments.length > 0) {
+        checkArguments("text()", 0, arguments, this);
+      }
       return lenientDecoder.decode(message.bytes);
     };
   }
@@ -107,7 +111,9 @@ export class ReceivedMessage<T> implements Message<T> {
   get json(): <J = unknown>() => J {
     const message = this;
     return function <J>(this: unknown) {
-      checkArguments("json()", 0, arguments, this);
+      if (this !== undefined && arguments.length > 0) {
+        checkArguments("json()", 0, arguments, this);
+      }
       return parseJson(message.text()) as J;
     };
   }
@@ -116,7 +122,7 @@ export class ReceivedMessage<T> implements Message<T> {
     const attempt = this.#inFlight;
     return function (payload, options) {
       return (
-        rejectArguments("reply(payload, options)", 2, arguments) ??
+        (arguments.length > 2 && rejectArguments("reply(payload, options)", 2, arguments)) ||
         attempt.tasks.replies.send(attempt.delivery, attempt.controller.signal, payload, options)
       );
     };
@@ -125,7 +131,9 @@ export class ReceivedMessage<T> implements Message<T> {
   get ack(): () => void {
     const attempt = this.#inFlight;
     return function (this: unknown) {
-      checkArguments("ack()", 0, arguments, this);
+      if (this !== undefined && arguments.length > 0) {
+        checkArguments("ack()", 0, arguments, this);
+      }
       attempt.onAck();
     };
   }
@@ -133,7 +141,9 @@ export class ReceivedMessage<T> implements Message<T> {
   get nack(): (options?: NackOptions) => void {
     const attempt = this.#inFlight;
     return function (this: unknown, options = {}) {
-      checkArguments("nack(options)", 1, arguments, this);
+      if (arguments.length > 1) {
+        checkArguments("nack(options)", 1, arguments, this);
+      }
       checkOptions("the options of nack()", options, ["delayMs", "reason"] satisfies (keyof NackOptions)[]);
       const { delayMs = 0, reason = "" } = options;
       checkInteger("delayMs", delayMs, 0);
