@@ -5,7 +5,7 @@ import { Buffer } from "./buffer.ts";
 import { AvroCursor } from "./cursor.ts";
 import { ScaledDecimal } from "./decimal-strings.ts";
 import type { DecimalScales } from "./definition.ts";
-import { decodeTime, isWrapped, type TimeType } from "./time-strings.ts";
+import { isWrapped, withTimeString } from "./time-strings.ts";
 import {
   type AvroType,
   candidateBranches,
@@ -103,9 +103,8 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
     if (reader.scales?.has(type)) {
       return compileDecimal(type, writer);
     }
-    const time = reader.times?.get(type);
-    if (time) {
-      return compileTime(time, compileScalar(type, writer));
+    if (reader.times?.has(type)) {
+      return compileTime(type, writer);
     }
     return type instanceof RecordType && writer instanceof RecordType
       ? compileRecord(type, writer)
@@ -128,6 +127,14 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
       // The scale comes from the message, and determines the length of the string.
       cursor.budget.spend(scale);
       return new ScaledDecimal(read(cursor) as Buffer, scale);
+    };
+  }
+
+  function compileTime(type: avsc.Type, writer: avsc.Type): ReadFn {
+    const read = compileScalar(type, writer);
+    return (cursor) => {
+      cursor.budget.spend(allocationCost);
+      return withTimeString(reader.times, type, read(cursor));
     };
   }
 
@@ -203,14 +210,6 @@ function createCompiler(reader: AvroType, writerScales: DecimalScales): (type: a
   }
 
   return compile;
-}
-
-function compileTime(time: TimeType, read: ReadFn): ReadFn {
-  const cost = time.isString ? allocationCost : 0;
-  return (cursor) => {
-    cursor.budget.spend(cost);
-    return decodeTime(time, read(cursor));
-  };
 }
 
 function nameOf({ name, typeName }: avsc.Type): string {

@@ -1,6 +1,6 @@
 import type avsc from "avsc";
 import { isObject, stringifyWithBigints } from "../../lib/json.ts";
-import { decodeTime, isWrapped, type TimeTypes } from "./time-strings.ts";
+import { isWrapped, type TimeTypes, withTimeString } from "./time-strings.ts";
 
 /** Creates a default. Each message needs its own, because applications modify decoded values. */
 type Factory = () => unknown;
@@ -76,7 +76,7 @@ function compileScalar(type: avsc.Type, json: unknown, { times }: Context): Fact
   }
   try {
     const parsed: unknown = typeof json === "bigint" ? type.clone(json) : type.fromString(JSON.stringify(json));
-    const value = decodeTime(times?.get(type), parsed);
+    const value = withTimeString(times, type, parsed);
     return isObject(value) ? () => type.clone(value, {}) : () => value;
   } catch {
     throw new Error(`incompatible field default ${stringifyWithBigints(json)} for ${type}`);

@@ -1,18 +1,10 @@
 import type avsc from "avsc";
-import { rememberReceived } from "./received-times.ts";
 import { isTimestamp, unitOf } from "./time-units.ts";
 
 // Converts between Avro's dates and timestamps and ISO 8601 strings.
 
-/** A date or time of a reader. */
-export interface TimeType {
-  readonly logicalType: string;
-  /** Whether it is decoded as a string, rather than as its number. */
-  readonly isString: boolean;
-}
-
-/** The `int` and `long` types that are dates or times. */
-export type TimeTypes = ReadonlyMap<avsc.Type, TimeType>;
+/** The logical type of each `int` or `long` type that is decoded as a string. */
+export type TimeTypes = ReadonlyMap<avsc.Type, string>;
 
 /** Whether `new Date()` would misread the number of a logical type. It reads only `timestamp-millis` correctly. */
 export function hasTimeString(logicalType: string): boolean {
@@ -23,15 +15,10 @@ export function isLocal(logicalType: string): boolean {
   return logicalType.startsWith("local");
 }
 
-/** Returns a decoded value in the form that the application receives. Without `time`, it is unchanged. */
-export function decodeTime(time: TimeType | undefined, value: unknown): unknown {
-  if (time?.isString) {
-    return formatTime(time.logicalType, value as number | bigint);
-  }
-  if (time) {
-    rememberReceived(time.logicalType, value as number | bigint);
-  }
-  return value;
+/** Returns a decoded value as a string if its type is one of `times`, and otherwise unchanged. */
+export function withTimeString(times: TimeTypes | undefined, type: avsc.Type, value: unknown): unknown {
+  const logicalType = times?.get(type);
+  return logicalType === undefined ? value : formatTime(logicalType, value as number | bigint);
 }
 
 /** The types that are written as strings, in JSON at least. */
@@ -42,7 +29,7 @@ export function isWrapped(times: TimeTypes | undefined, union: avsc.Type, branch
   const { typeName, types } = union as avsc.types.WrappedUnionType;
   return (
     typeName === "union:wrapped" ||
-    (times?.get(branch)?.isString === true && types.some((type) => textTypes.includes(type.typeName)))
+    (times?.has(branch) === true && types.some((type) => textTypes.includes(type.typeName)))
   );
 }
 

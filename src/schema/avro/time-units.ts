@@ -68,11 +68,6 @@ const typesWithUnit = [
 
 const suspectRanges = new Map(typesWithUnit.map((logicalType) => [logicalType, suspectRangesOf(logicalType)]));
 
-/** Whether the values of a type are counts of a unit of time. */
-export function hasUnit(logicalType: string): boolean {
-  return suspectRanges.has(logicalType);
-}
-
 /**
  * Describes why a number is probably not in the unit of its type: it is a recent time in another unit, a spreadsheet's
  * date (days since 1900) for a timestamp, or too large for a time of day. Returns `undefined` for any other number.

@@ -172,41 +172,20 @@ describe("a number in the wrong unit", () => {
     expect(schema.encode(fromJson(`{"at":${at}}`, "dump", true))).toEqual(stored);
   });
 
-  // Received numbers are remembered for the whole process, so each test has its own.
-  describe.each(encodings.map((encoding, i) => [encoding, i] as const))("in a %s message", (encoding, i) => {
+  describe.each(encodings)("in a %s message", (encoding) => {
     test.each<[string, number | bigint]>([
-      ["timestamp-millis", 1_600_000_000_000_000 + i],
-      ["timestamp-millis", 1_600_000_000 + i],
-      ["timestamp-micros", 1_600_000_000_000_000_000n + BigInt(i)],
-      ["date", 1_600_000_000 + i],
-      ["time-millis", 100_000_000 + i],
-    ])("can be forwarded once it is received as %s: %s", (logicalType, at) => {
+      ["timestamp-millis", 1_600_000_000_000_000],
+      ["timestamp-millis", 1_600_000_000],
+      ["timestamp-micros", 1_600_000_000_000_000_000n],
+      ["date", 1_600_000_000],
+      ["time-millis", 100_000_000],
+    ])("is still decoded as %s: %s", (logicalType, at) => {
       const type = time(logicalType);
       const untyped = { schema: visit(["null", type.type]) };
       const typed = { schema: visit(["null", type]) };
       const stored = anyAvro("s", { ...untyped, encoding }).encode({ at });
-      const { encode } = avro("s", typed);
-      avro("s", { ...untyped, encoding }).decode?.(stored);
-      expect(() => encode({ at })).toThrow("wrong unit");
-
       const payload = avro<object>("s", { ...typed, encoding, times: "number" }).decode?.(stored);
-      expect(encode({ ...payload })).toEqual(avro("s", untyped).encode({ at }));
-      expect(() => encode({ at: BigInt(at) + 100n })).toThrow("wrong unit");
+      expect(payload).toEqual({ at });
     });
-  });
-
-  test("that was received is still rejected for another type", () => {
-    const at = 1_700_000_000;
-    avro("s", { schema: millis }).decode?.(avro("s", { schema: '"long"' }).encode(at));
-    expect(() => avro("s", { schema: micros }).encode(at)).toThrow("wrong unit");
-  });
-
-  test("that was received is forgotten after 20,000 others", () => {
-    const [first, plain, typed] = [1_800_000_000, avro("s", { schema: '"long"' }), avro("s", { schema: millis })];
-    for (let at = first; at <= first + 20_000; at++) {
-      typed.decode?.(plain.encode(at));
-    }
-    expect(() => typed.encode(first)).toThrow("wrong unit");
-    expect(typed.encode(first + 10_001)).toEqual(plain.encode(first + 10_001));
   });
 });
