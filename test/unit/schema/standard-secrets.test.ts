@@ -26,6 +26,16 @@ const List = z.string().transform((text) => text.split(","));
 const renamed = (convert: (text: string) => unknown) =>
   z.object({ a: z.string() }).transform(({ a }) => ({ b: convert(a) }));
 
+class Secret {
+  readonly #value: unknown;
+  constructor(value: unknown) {
+    this.#value = value;
+  }
+  reveal(): unknown {
+    return this.#value;
+  }
+}
+
 class Email {
   readonly #address: string;
   constructor(address: string) {
@@ -73,6 +83,13 @@ test.each<[...Case, path: string, entry: string]>([
   [
     "a salted hash of an optional member",
     z.object({ a: z.string().optional() }).transform(({ a }) => ({ b: a && hash(a + uuid()) })),
+    { a: password },
+    "#/a",
+    "a",
+  ],
+  [
+    "null beside a private field",
+    z.object({ a: z.string().nullable() }).transform(({ a }) => ({ a: null, b: new Secret(a) })),
     { a: password },
     "#/a",
     "a",
@@ -165,6 +182,15 @@ test("a Date is not a string, even beside a value that JSON converts", () => {
   const schema = z.object({ at: z.coerce.date().transform((at) => at.getUTCFullYear()), url: z.url() });
   const value = { at: new Date(0), url: new URL("https://a.example") };
   expect(stored(schema, value)).toEqual({ at: value.at.toJSON(), url: value.url.href });
+});
+
+test("a string that the schema has produced is not checked", () => {
+  let calls = 0;
+  // Like a clock, it returns the same value for a while.
+  const schema = z.object({ at: z.string().transform(() => (calls++ === 0 ? "first" : "later")) });
+  const { encode } = json("events", { schema });
+  calls = 0;
+  expect(new TextDecoder().decode(encode({ at: "passed" }))).toBe('{"at":"first"}');
 });
 
 test("many strings are found in any order", () => {
@@ -328,7 +354,7 @@ test.each<[...Case, name: string]>([
   ["null, as a time", v.object({ at: v.nullish(v.number(), Date.now) }), { at: null }, "at"],
   [
     "null that is renamed",
-    z3.object({ id: z3.string().nullable() }).transform(({ id }) => ({ key: orUuid(id) })),
+    z3.object({ id: z3.string().nullish() }).transform(({ id }) => ({ key: id ?? uuid() })),
     { id: null },
     "id",
   ],
