@@ -16,6 +16,9 @@ export type BinaryData = ArrayBufferLike | ArrayBufferView;
 // Invalid UTF-8 suggests that the message uses another schema, so throw instead of returning replacement characters.
 const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
+// Shared, so that two `bytes()` schemas are deeply equal, as the options of NestJS handlers for one pattern must be.
+const bytesCodec = /* @__PURE__ */ withSchemaChecks({ subject: undefined, encode: requireBytes, decode: copyBytes });
+
 /**
  * Creates a schema that sends bytes unchanged. If `subject` is specified, the schema is registered with the type
  * `bytes`, and messages carry its schema ID. Otherwise, the registry is not used.
@@ -31,13 +34,7 @@ const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: true, ignoreBO
 export function bytes(subject?: string, options: SchemaOptions = {}): Schema<BinaryData, Uint8Array> {
   checkArguments("bytes(subject, options)", 2, arguments);
   checkSchemaArguments(subject ?? "bytes", options);
-  return withSchemaChecks({
-    subject,
-    type: "bytes",
-    ...options,
-    encode: requireBytes,
-    decode: copyBytes,
-  });
+  return { ...bytesCodec, subject, type: "bytes", ...options };
 }
 
 /**

@@ -289,3 +289,7 @@ test("accepts the keys, collections, events and contexts that callbacks receive"
       .parse("order"),
   ).toBe("order");
 });
+
+test("two bytes() schemas with the same arguments are equal", () => {
+  expect(main.bytes("s")).toEqual(main.bytes("s"));
+});
