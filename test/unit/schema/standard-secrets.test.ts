@@ -172,6 +172,31 @@ test.each<Case>([
   expect(stored(schema, value)).toEqual(value);
 });
 
+class Label {
+  readonly #text: string;
+  constructor(text: string) {
+    this.#text = text;
+  }
+  toString(): string {
+    return this.#text;
+  }
+}
+
+test.each<[name: string, text: string, convert: (text: string) => unknown]>([
+  ["milliseconds as a Date", "1782900000000", (text) => new Date(Number(text))],
+  ["seconds as a Date", "1782900000", (text) => new Date(1_000 * Number(text))],
+  ["a time as seconds", "2026-07-01T10:00:00Z", (text) => Date.parse(text) / 1_000],
+  ["an HTTP date as milliseconds", "Wed, 01 Jul 2026 10:00:00 GMT", Date.parse],
+  [
+    "a time with a zone's name",
+    "2026-07-01T10:00+02:00[Europe/Paris]",
+    (text) => new Date(text.split("[")[0] as string),
+  ],
+  ["the text of an instance", "urgent", (text) => new Label(text)],
+])("the output has %s", (_, a, convert) => {
+  expect(stored(renamed(convert), { a })).toEqual({ a });
+});
+
 test("an enum of the jsonSchema option is no secret", () => {
   const validate = (size: unknown) => (size === "small" ? { value: 1 } : { issues: [{ message: "unknown" }] });
   const { encode } = json("events", { schema: { "~standard": { validate } }, jsonSchema: { enum: ["small"] } });
@@ -331,6 +356,36 @@ describe("catch", () => {
     expect(() => stored(z.object({ id }), { id: true })).toThrow("#/id: catch replaces this value");
   });
 
+  test.each([
+    [
+      "a pipe",
+      z
+        .string()
+        .toLowerCase()
+        .pipe(z.enum(["a", "b"])),
+    ],
+    ["a lazy schema", z.lazy(() => z.enum(["a", "b"]))],
+  ])("keeps an unknown value of an enum behind %s", (_, kind) => {
+    expect(stored(z.object({ kind: kind.catch("a") }), { kind: "new" })).toEqual({ kind: "new" });
+  });
+
+  test("publishes another invalid value if null would be coerced", () => {
+    const { encode, decode } = json("events", {
+      schema: z.object({
+        n: z.coerce
+          .number()
+          .transform((n) => 1_000 * n)
+          .catch(5),
+      }),
+    });
+    expect(decode?.(encode({ n: "n/a" }))).toEqual({ n: 5 });
+  });
+
+  test("rejects a valid Date that consumers would replace with the current time", () => {
+    const schema = z.object({ at: z.date().catch(() => new Date()) });
+    expect(() => stored(schema, { at: new Date(1e12) })).toThrow("z.coerce.date()");
+  });
+
   test("rejects a fallback that selects another branch of a union", () => {
     const schema = z.union([
       z.object({ id: z.literal("0") }).transform(() => "guest"),
@@ -388,6 +443,14 @@ test.each<[...Case, name: string]>([
   const published = JSON.parse(new TextDecoder().decode(bytes));
   expect(Object.keys(published)).toEqual([name]);
   expect(Object.values(decode?.(bytes) as object)).toEqual([published[name]]);
+});
+
+test("null stays if a transform replaces it with a constant", () => {
+  const n = z
+    .number()
+    .nullish()
+    .transform((value) => value ?? 0);
+  expect(stored(z.object({ n }), { n: null })).toEqual({ n: null });
 });
 
 test("null stays for a constant default", () => {

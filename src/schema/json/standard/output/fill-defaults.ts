@@ -1,3 +1,4 @@
+import { classOf } from "../../../../lib/cross-realm.ts";
 import { isObject, stringifyWithBigints } from "../../../../lib/json.ts";
 import { hasCurrentTime, isGenerated } from "../defaults.ts";
 import { findDifferences, isContainer, isJsonPrimitive, type Path, valueAt } from "../values.ts";
@@ -80,7 +81,8 @@ function findDefaults({ source, isStripped, declarations, changes, census, trial
       return false;
     }
     // Two evaluations do not show a time that is far from now, or a slow counter.
-    if (constants && !isRenaming && !isContainer(value)) {
+    const mayBeConstant = valueAt(source, path) === null && classOf(value) !== "Date";
+    if (constants && !isRenaming && !isContainer(value) && !mayBeConstant) {
       return true;
     }
     if (census.isFromInput(value)) {

@@ -4,7 +4,7 @@ import { type Edit, overlapping } from "./edits.ts";
 import type { Publication } from "./publication.ts";
 
 const unreadable =
-  "catch replaces this value, but consumers would not read its fallback back; pass a valid value, or use a fallback that is a valid input";
+  "catch replaces this value, but consumers would not read its fallback back; pass a valid value, use a fallback that is a valid input, or coerce a date, as z.coerce.date() does";
 
 /** Publishes the fallback of each `catch` in the place of the invalid value, which may be a secret. */
 export function replaceInvalid({

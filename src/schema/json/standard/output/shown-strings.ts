@@ -22,14 +22,20 @@ export function foldText(text: string): string {
   return text.trim().toLowerCase().toUpperCase();
 }
 
-/** Returns those of the `strings` in `input` that are not in `output`. The cheaper comparisons come first. */
+/** Returns those of the `strings` in `input` that are not in `output`. */
 export function findMissingStrings(strings: readonly string[], input: unknown, output: unknown): Set<string> {
-  const contents = contentsOf(output);
+  const missing = findMissing(strings, input, contentsOf(output, false));
+  // Getters are slow to read, and a URL or a Temporal value has many.
+  return missing.size > 0 ? findMissing([...missing], input, contentsOf(output, true)) : missing;
+}
+
+/** The cheaper comparisons come first. */
+function findMissing(strings: readonly string[], input: unknown, contents: Contents): Set<string> {
   const { scalars, keys } = contents;
   let missing = strings.filter((text) => !scalars.has(text) && text.trim() !== "" && !isConverted(text, contents));
   if (missing.some((text) => keys.has(text))) {
     // A key is a value too if a transform has made it of one, as in an index by ID.
-    const names = contentsOf(input).keys;
+    const names = contentsOf(input, false).keys;
     missing = missing.filter((text) => !keys.has(text) || names.has(text));
   }
   if (missing.length === 0) {
@@ -54,21 +60,26 @@ function isConverted(untrimmed: string, { scalars, times }: Contents): boolean {
   if (scalars.has(false) && falseWords.test(text)) {
     return true;
   }
-  if (!isoDate.test(text)) {
-    return times.size > 0 && times.has(Date.parse(text));
+  if (!Number.isNaN(Number(text))) {
+    return [Number(text), 1_000 * Number(text), Date.parse(text)].some((time) => times.has(time));
   }
   // Without an offset, it may mean local time or UTC.
-  return ["", "T00:00", "Z"].some((suffix) => {
-    const time = Date.parse(text + suffix);
-    return times.has(time) || scalars.has(time);
+  return (isoDate.test(text) ? ["", "T00:00", "Z"] : ["", " UTC"]).some((suffix) => {
+    const time = parseTime(text + suffix);
+    return times.has(time) || scalars.has(time) || scalars.has(time / 1_000);
   });
+}
+
+/** `Date` does not know the annotations of Temporal, such as `[Europe/Paris]`. */
+function parseTime(text: string): number {
+  return Date.parse(isoDate.test(text) ? (text.split("[")[0] as string) : text);
 }
 
 /** Adds the numbers and dates that are written as strings, as the JSON form of a decimal or a Temporal value is. */
 function addParsed(texts: readonly string[], { scalars, times }: Contents): void {
   for (const text of texts) {
     if (isoDate.test(text)) {
-      addNumber(times, Date.parse(text));
+      addNumber(times, parseTime(text));
     } else if (text.trim() !== "") {
       addNumber(scalars, Number(text));
     }
@@ -82,7 +93,7 @@ function addNumber(numbers: Set<unknown>, value: number): void {
   }
 }
 
-function contentsOf(root: unknown): Contents {
+function contentsOf(root: unknown, readsGetters: boolean): Contents {
   const contents: Contents = { scalars: new Set(), times: new Set(), keys: new Set() };
   const seen = new Set<unknown>();
 
@@ -111,7 +122,7 @@ function contentsOf(root: unknown): Contents {
         visit(Reflect.get(object, key), isComputed);
       }
       if (!isContainer(object)) {
-        visit(computedValuesOf(object, !isComputed), true);
+        visit(computedValuesOf(object, readsGetters && !isComputed), true);
       }
     }
   }
@@ -120,9 +131,10 @@ function contentsOf(root: unknown): Contents {
   return contents;
 }
 
-/** Returns what an instance shows of its private fields: its JSON form, and the values of its getters. */
+/** Returns what an instance shows of its private fields: its JSON form, its text, and the values of its getters. */
 function computedValuesOf(instance: object, includesGetters: boolean): unknown[] {
-  const readers: unknown[] = [Object(instance).toJSON];
+  const { toJSON, toString: toText } = Object(instance);
+  const readers: unknown[] = [toJSON, toText !== Object.prototype.toString && toText];
   let owner = Object.getPrototypeOf(instance);
   for (; includesGetters && owner && Object.getPrototypeOf(owner); owner = Object.getPrototypeOf(owner)) {
     readers.push(...Object.values(Object.getOwnPropertyDescriptors(owner)).map(({ get }) => get));

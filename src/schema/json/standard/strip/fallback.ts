@@ -26,8 +26,14 @@ export interface Catch {
 export function fallbackStripper(part: Catch, stripper: Stripper): Stripper {
   function stripOrMark(value: Container, check: CheckPart): Container {
     check.hasFallback = true;
-    const isReplaced = check.marksFallbacks && check(part.inner, value).violation !== undefined;
-    return isReplaced ? (new Fallback(findReplacement(part, value, check)) as never) : strip(stripper, value, check);
+    const result = check.marksFallbacks ? check(part.inner, value) : undefined;
+    if (result?.violation) {
+      return new Fallback(findReplacement(part, value, check)) as never;
+    }
+    // Consumers get the fallback for a date that is valid only once it has been converted back. The comparison of the
+    // outputs would take the current time for a default.
+    const isLost = result && !isSameData(result.input, value) && hasCurrentTime(check(part.schema, value).value);
+    return isLost ? (new Fallback(undefined) as never) : strip(stripper, value, check);
   }
   return Object.assign(stripOrMark, { takesScalars: true });
 }
@@ -61,5 +67,5 @@ function findReplacement(
 
   const text = stringifyWithBigints(fallback);
   // If the schema would transform its own fallback, another invalid value leads consumers to it.
-  return [{ value: text && JSON.parse(text) }, { value: null }].find(readsBack);
+  return [{ value: text && JSON.parse(text) }, { value: null }, { value: {} }].find(readsBack);
 }
