@@ -8,7 +8,7 @@ type Texts = readonly string[];
 const numberPattern = /^[^\p{L}\d]*\d[\P{L}eETZ]*$/u;
 /** Matches what exporters write for a missing or infinite number. The case matters, because nA is a unit. */
 const missingPattern =
-  /^(?:[-–—.?]*|NA|na|<NA>|#?N\/A|n\/a|n\.a\.|NULL|[Nn]ull|\\N|[Nn]one|nil|NaN|NAN|nan|NaT|[-+]?(?:[Ii]nf|INF|Infinity))$/;
+  /^(?:[-–—.?]*|NA|na|<NA>|#?N\/A|n\/a|n\.a\.|N\.A\.|#[A-Z/0]+[!?]|NULL|[Nn]ull|\\N|[Nn]one|nil|NaN|NAN|nan|NaT|[-+]?(?:[Ii]nf|INF|Infinity))$/;
 
 const isNumber = (text: string): boolean => numberPattern.test(text);
 const isWord = (text: string): boolean => !isNumber(text) && !missingPattern.test(text);
@@ -22,7 +22,12 @@ export function readRowCount(texts: Texts): number | undefined {
 /** Whether a record consists of dashes. A lone dash is a missing value, unless it underlines a one-letter header. */
 export function isDashes(texts: Texts, names: Texts): boolean {
   const text = texts.join("");
-  return /^[-+|:\s]*$/.test(text) && (/-.*-/.test(text) || (text === "-" && names.join("").length === 1));
+  const underlinesEachName = texts.every((cell, i) => cell.includes("-") || !names[i]);
+  return (
+    underlinesEachName &&
+    /^[-+|:\s]*$/.test(text) &&
+    (/-.*-/.test(text) || (text === "-" && names.join("").length === 1))
+  );
 }
 
 /**

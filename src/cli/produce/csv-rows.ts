@@ -115,8 +115,8 @@ class RowFilter {
   readonly #totals = new TotalsDetector();
   /** The first of the latest records that could be a title, if a header follows them. */
   #titleStart: number | undefined;
-  /** The number of rows and of blank lines since the latest header. */
-  #counts = { rows: 0, blanks: 0 };
+  /** The number of rows, blank lines and rows of dashes since the latest header. */
+  #counts = { rows: 0, blanks: 0, dashes: 0 };
 
   constructor(header: Line, options: RowOptions) {
     this.#options = options;
@@ -163,7 +163,8 @@ class RowFilter {
       return undefined;
     }
     const isFirst = this.#counts.rows === 0;
-    if (isFirst && isDashes(texts, this.#names)) {
+    if (isFirst && this.#counts.dashes === 0 && isDashes(texts, this.#names)) {
+      this.#counts.dashes++;
       return this.#skip(line, "a row of dashes; --non-data send keeps it");
     }
     if (texts.length === 1 && this.#width > 1) {
@@ -217,7 +218,7 @@ class RowFilter {
     const { number } = line;
     const firstLine = this.#titleStart;
     this.#titleStart = undefined;
-    this.#counts = { rows: 0, blanks: 0 };
+    this.#counts = { rows: 0, blanks: 0, dashes: 0 };
     this.#totals.startSection();
     if (firstLine !== undefined && number > fromLine) {
       const problem = `${describeLines(firstLine, number - 1)} of ${name} may be the title of the second header on line ${number}`;

@@ -305,6 +305,10 @@ describe.each(allModes)("the output of a database client, for %s", (mode) => {
   );
 });
 
+test("only the first record of dashes is skipped", async () => {
+  expect(await modes.records("a,b\n--,--\n-,-\nx,y\n")).toMatchObject({ code: 0, payloads: ["-,-", "x,y"] });
+});
+
 describe("a single cell", () => {
   test("is sent on request, unless it cannot become an object", async () => {
     const text = `${clean}A3\nA4\n`;
@@ -389,6 +393,10 @@ test.each([
   ["name,city,note", "Ann,Oslo", "Bo,,", "Cy,Riga,(2 rows)"],
   ["day,rate", "-,", "1,2"],
   ["day,rate", "NA,NA", "1,2"],
+  ["a,b,c", "-,+,-", "+,+,-"],
+  ["price,quality", "++,--", "+,+"],
+  ["a,b,c", ",-,-", "x,y,z"],
+  ["growth,sum,age", "#DIV/0!,#N/A,N.A.", "1,2,3"],
   ["day,rate", "open,open", "1,2"],
   ["day,rate,sum", "NA,null,\\N", "1,2,3"],
   ["name,age,size", "Ann,,unknown", "Bo,1,2"],
