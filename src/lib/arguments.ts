@@ -57,14 +57,22 @@ export function withArgumentChecks<T extends object>(object: T, signatures: Sign
       const form = signature.replace(/^(async )?/, name);
       const count = form.endsWith("()") ? 0 : form.split(",").length;
       const check = signature.startsWith("async") ? rejectArguments : checkArguments;
-      // The copy keeps the method's properties, such as a comparator's.
-      checked[name] = Object.assign(function (this: unknown) {
+      checked[name] = withPropertiesOf(method as Method, function (this: unknown) {
         const isChecked = arguments.length > count && (!acceptsContext || isDirect(form, this));
         return (isChecked && check(form, count, Array.from(arguments), this)) || method.apply(this, arguments);
-      }, method);
+      });
     }
   }
   return checked as T;
+}
+
+/** Libraries memoize or curry by a function's `length`, and pass a callback unless its tag says that it is async. */
+function withPropertiesOf(original: Method, wrapper: Method): Method {
+  return Object.defineProperties(Object.assign(wrapper, original), {
+    length: { value: original.length },
+    name: { value: original.name },
+    [Symbol.toStringTag]: { value: Reflect.get(original, Symbol.toStringTag), configurable: true },
+  });
 }
 
 function nameOf(form: string): string {
@@ -85,7 +93,7 @@ function ignoresArgument(args: readonly unknown[], count: number, isDirect: bool
   if (count === 0) {
     // A callback can receive anything, as in `handle(message).then(message.ack)`. A bound listener looks like a direct
     // call.
-    return isDirect ? !isEvent(first) : hasOnly(first, "timeoutMs", "signal");
+    return isDirect ? !isEvent(first) : hasOnly(first, "timeoutMs");
   }
   // `Array.from` and iterators pass only an index, and the operators of Node's streams a signal.
   return isDirect || args.length > 2 || !(Number.isInteger(second) || hasOnly(second, "signal"));
@@ -97,7 +105,7 @@ function isIteration(args: readonly unknown[]): boolean {
   const collection = Object(third);
   return /^(Map|Set)$/.test(classOf(third))
     ? collection.has(key)
-    : Number.isInteger(key) && (key as number) in collection && Object.is(collection[key as number], value);
+    : (typeof key === "string" || typeof key === "number") && key in collection && Object.is(collection[key], value);
 }
 
 /** Whether `value` is what a listener or a hook receives: a signal's name, an event, an error or a context. */
@@ -109,7 +117,6 @@ function isEvent(value: unknown): boolean {
   return !(isPlainObject(value) || Array.isArray(value) || "aborted" in value || "~standard" in value);
 }
 
-function hasOnly(value: unknown, ...names: string[]): boolean {
-  const keys = isPlainObject(value) ? Object.keys(value) : [];
-  return keys.length > 0 && keys.every((key) => names.includes(key));
+function hasOnly(value: unknown, name: string): boolean {
+  return isPlainObject(value) && Object.keys(value).join() === name;
 }

@@ -19,7 +19,7 @@ export function instrumentProducer<T, Context>(
   const begin = createOperation({ type: "send", name: "send", topic });
   const details = { "messaging.client.id": name };
 
-  const send: Producer<T>["send"] = (payload, options, extra?: unknown) => {
+  const send: Producer<T>["send"] = (payload, options, extra: unknown = undefined) => {
     const rejected = extra !== undefined && rejectSendArguments(payload, options, extra);
     if (rejected) {
       return rejected;

@@ -159,6 +159,11 @@ describe.each(["plain", "traced", "worker"] as const)("a %s client", (kind) => {
     expectChecks(await create(await setUp(kind)), type),
   );
 
+  test("keeps the lengths by which libraries memoize and curry", async () => {
+    const { danube, producer } = await setUp(kind);
+    expect([danube.createProducer, danube.subscribe, producer.send].map(({ length }) => length)).toEqual([1, 1, 2]);
+  });
+
   test("accepts what callbacks receive", async () => {
     const { danube, producer, subscription } = await setUp(kind);
     const producers = await Promise.all([{ topic }, { topic }].map(danube.createProducer));
@@ -279,6 +284,9 @@ test("accepts the keys, collections, events and contexts that callbacks receive"
     await call(producer, "flush", event);
   }
   await Promise.resolve({}).then(producer.flush);
+  await Promise.resolve({ signal: undefined }).then(producer.flush);
+  const definitions = { orders: { topic } };
+  expect((main.defineTopic as Method)(definitions.orders, "orders", definitions)).toHaveProperty("producer");
 
   const { encode, decode } = main.text("s");
   expect(
@@ -288,6 +296,12 @@ test("accepts the keys, collections, events and contexts that callbacks receive"
       .transform(decode as (bytes: Uint8Array) => string)
       .parse("order"),
   ).toBe("order");
+});
+
+test("a checked method keeps its name, and stays recognizable as async", async () => {
+  const { admin } = await setUp();
+  expect(admin.topics.describe.name).toBe("describe");
+  expect(Object.prototype.toString.call(admin.topics.describe)).toBe("[object AsyncFunction]");
 });
 
 test("two bytes() schemas with the same arguments are equal", () => {

@@ -51,7 +51,7 @@ export function createSharedProducer<T>(
     await findProducer()?.close(closeOptions);
   }
 
-  function send(payload: T, sendOptions?: SendOptions, extra?: unknown): Promise<MessageId> {
+  function send(payload: T, sendOptions?: SendOptions, extra: unknown = undefined): Promise<MessageId> {
     try {
       return (
         (extra !== undefined && rejectSendArguments(payload, sendOptions, extra)) ||

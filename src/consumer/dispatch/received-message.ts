@@ -99,6 +99,7 @@ export class ReceivedMessage<T> implements Message<T> {
   // These methods test for extra arguments first, because passing `arguments` on allocates it. Without a receiver, they
   // are callbacks, as in `handle(message).then(message.ack)`.
   get text(): () => string {
+    // deno-lint-ignore no-this-alias
     const message = this;
     return function (this: unknown) {
       if (this !== undefined && arguments.length > 0) {
@@ -109,6 +110,7 @@ export class ReceivedMessage<T> implements Message<T> {
   }
 
   get json(): <J = unknown>() => J {
+    // deno-lint-ignore no-this-alias
     const message = this;
     return function <J>(this: unknown) {
       if (this !== undefined && arguments.length > 0) {

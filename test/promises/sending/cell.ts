@@ -49,7 +49,7 @@ export async function openCell(world: World, { pathName, isFirstCall, paddingByt
   const draft = createDraft(world, "original", paddingBytes);
   const original = { text: JSON.stringify(draft.value), key: "original", attributes: { tenant: "original" } };
   await sender.prepare?.(draft);
-  const close = (timeoutMs?: number) => (sender.client ?? world.danube).close({ timeoutMs });
+  const close = (timeoutMs?: number) => sender.client?.close() ?? world.danube.close({ timeoutMs });
 
   return {
     world,

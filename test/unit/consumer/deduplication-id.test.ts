@@ -72,8 +72,10 @@ test.each(["temporary", "unsubscribe", "seek"])(
       expect(await texts(orders, 2)).toEqual(["counted", "named"]);
       await orders.close();
       await expect.poll(async () => (await admin.subscriptions.explain(topic, "billing"))[0]?.consumers).toBe(0);
-      if (mode !== "temporary") {
-        await admin.subscriptions[mode as "seek"](topic, "billing", 0);
+      if (mode === "seek") {
+        await admin.subscriptions.seek(topic, "billing", 0);
+      } else if (mode === "unsubscribe") {
+        await admin.subscriptions.unsubscribe(topic, "billing");
       }
     }
   },
