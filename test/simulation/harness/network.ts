@@ -1,6 +1,6 @@
+import { createHash } from "node:crypto";
 import { EventEmitter } from "node:events";
 import { isIP, type OnReadOpts } from "node:net";
-import { crc32 } from "node:zlib";
 import type { Clock } from "./clock.ts";
 import { Connection, type Segment } from "./connection.ts";
 import type { EventLoop } from "./event-loop.ts";
@@ -15,13 +15,18 @@ export interface NetModule {
 
 /** An in-memory network. Servers are identified by their port alone. */
 export class Network {
-  /** A checksum of every segment that was delivered, and of the time of its delivery. */
-  trace = 0;
+  /** Not `zlib.crc32`, whose optimized calls can abort Node 26 with "Lazy deopt after a fast API call". */
+  readonly #hash = createHash("sha1");
   readonly #clock: Clock;
   readonly #servers = new Map<number, Server>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** A checksum of every segment that was delivered, and of the time of its delivery. */
+  get trace(): number {
+    return this.#hash.copy().digest().readUInt32BE();
   }
 
   /** Returns the `node:net` module of a process. */
@@ -59,7 +64,7 @@ export class Network {
   }
 
   #record(segment: Segment): void {
-    this.trace = crc32(segment, crc32(Float64Array.of(this.#clock.now), this.trace));
+    this.#hash.update(Float64Array.of(this.#clock.now)).update(segment);
   }
 }
 
