@@ -164,6 +164,10 @@ describe.each(["plain", "traced", "worker"] as const)("a %s client", (kind) => {
     expect([danube.createProducer, danube.subscribe, producer.send].map(({ length }) => length)).toEqual([1, 1, 2]);
   });
 
+  test("keeps the length of a lazy producer's send", async () => {
+    expect(main.lazyProducer((await setUp(kind)).danube, { topic }).send).toHaveLength(2);
+  });
+
   test("accepts what callbacks receive", async () => {
     const { danube, producer, subscription } = await setUp(kind);
     const producers = await Promise.all([{ topic }, { topic }].map(danube.createProducer));
