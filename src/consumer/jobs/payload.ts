@@ -4,6 +4,7 @@ import { describe } from "../../lib/check.ts";
 import { asBytes } from "../../lib/cross-realm.ts";
 import { argumentError } from "../../lib/error-details.ts";
 import { checkNoContentLost, parseJson } from "../../lib/json.ts";
+import { textMethodOf } from "../../lib/text-method.ts";
 
 /** The contents of a checkpoint or a reply, readable as bytes, text or JSON. */
 export interface Contents {
@@ -20,10 +21,7 @@ export interface Contents {
 }
 
 export function createContents(bytes: Uint8Array): Contents {
-  function text(this: unknown): string {
-    checkArguments("text()", 0, arguments, this);
-    return new TextDecoder().decode(bytes);
-  }
+  const text = textMethodOf(bytes);
   function json(this: unknown): unknown {
     checkArguments("json()", 0, arguments, this);
     return parseJson(text());

@@ -5,6 +5,7 @@ import { utf8 } from "../../lib/bytes.ts";
 import { checkOptions } from "../../lib/check.ts";
 import { isBytes } from "../../lib/cross-realm.ts";
 import { stringifyWithBigints } from "../../lib/json.ts";
+import { textMethodOf } from "../../lib/text-method.ts";
 
 /** A message created by {@link createTestMessage}. It records the handler's `ack()`, `nack()` and `reply()` calls. */
 export interface TestMessage<T = Uint8Array> extends Message<T> {
@@ -51,10 +52,7 @@ export function createTestMessage<T = Uint8Array>(members: Partial<Message<T>> =
   checkArguments("createTestMessage(members)", 1, arguments);
   checkOptions("the members of createTestMessage()", members, messageMembers);
   const bytes = members.bytes ?? encode(members.payload);
-  function text(this: unknown): string {
-    checkArguments("text()", 0, arguments, this);
-    return new TextDecoder().decode(bytes);
-  }
+  const text = textMethodOf(bytes);
   const replies: unknown[] = [];
   let outcome: TestMessage["outcome"];
   let nackOptions: NackOptions | undefined;

@@ -28,11 +28,11 @@ export function checkUnseenStrings(publication: Publication): void {
     return;
   }
   const hasFailed = overlapping(trial?.failures ?? []);
-  const { location } = unseen.find((suspect) => hasFailed(pathOf(suspect))) ?? unseen[0];
+  const named = unseen.find((suspect) => hasFailed(pathOf(suspect))) ?? unseen[0];
   throw rejection(
-    location.map(String),
+    pathOf(named),
     "the schema's output does not contain this string, but the message would store it; transform a secret before send(), " +
-      `or pass asPassed: [${JSON.stringify(entryFor(location))}] to json(). A listed member is stored in full`,
+      `or pass asPassed: [${JSON.stringify(entryFor(named.location))}] to json(). A listed member is stored in full`,
   );
 }
 
