@@ -24,15 +24,21 @@ export function texts(topic: string): string[] {
   return broker.messages(topic).map(({ text }) => text);
 }
 
-/** Starts `danube-js consume` and waits for its subscription, so that it receives whatever is published next. */
+/** Starts `danube-js consume` and waits for its stream, so that it receives whatever is published next. */
 export async function consuming(topic: string, ...args: string[]): Promise<RunningCommand> {
   const running = start(["consume", topic, ...args], environment());
   await subscribed(topic);
   return running;
 }
 
+/** A non-reliable topic drops what is published between the creation of a subscription and the opening of its stream. */
 export async function subscribed(topic: string): Promise<void> {
   await expect.poll(() => subscriptionsOf(topic), { interval: 50 }).toHaveLength(1);
+  const [subscription = ""] = await subscriptionsOf(topic);
+  await using admin = connectAdmin(broker.adminUrl);
+  await expect
+    .poll(() => admin.subscriptions.explain(topic, subscription), { interval: 50 })
+    .toMatchObject([{ consumers: 1 }]);
 }
 
 export async function subscriptionsOf(topic: string): Promise<string[]> {

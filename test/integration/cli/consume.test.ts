@@ -22,6 +22,7 @@ describe("consume output", () => {
   test("does not warn of the non-reliable keys that a temporary subscription leaves", async () => {
     const topic = "/default/unstored";
     await broker.createTopic(topic, { dispatch: "non-reliable" });
+    broker.fault({ rpc: "ReceiveMessages", times: 1, delayMs: 500 });
     const { ended } = await consuming(topic, "--type", "key-shared", "--count", "3");
     await Promise.all(Array.from({ length: 8 }, () => broker.publish(topic, "tick")));
     expect((await ended).stderr).toMatch(/^subscribed .*\n3 messages from \S+\n$/);
