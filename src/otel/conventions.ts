@@ -18,6 +18,12 @@ export const durationBuckets: readonly number[] = [
 /** Histogram bucket boundaries for message ages, in seconds. A backlog can make messages hours old. */
 export const ageBuckets: readonly number[] = [0.01, 0.05, 0.25, 1, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400];
 
+/**
+ * The number of attribute sets that each table remembers, because names may be generated without end. By default, the
+ * SDK exports only 2,000 series per metric.
+ */
+export const maxSeries = 10_000;
+
 /** The topic and subscription of an operation. */
 export interface MessagingDestination {
   /** The topic name, without a partition suffix. */
@@ -34,20 +40,8 @@ export function destinationAttributes({ topic, subscription }: MessagingDestinat
   };
 }
 
-// Cached, because there are few brokers and many messages.
-const serverAttributeCache = new Map<string, Record<string, string | number>>();
-
 /** The `server.*` attributes for a broker URL. */
 export function serverAttributes(url: string): Record<string, string | number> {
-  let attributes = serverAttributeCache.get(url);
-  if (!attributes) {
-    attributes = parseServerAttributes(url);
-    serverAttributeCache.set(url, attributes);
-  }
-  return attributes;
-}
-
-function parseServerAttributes(url: string): Record<string, string | number> {
   if (!URL.canParse(url)) {
     return { "server.address": url };
   }

@@ -1,5 +1,6 @@
+import { setBounded } from "../lib/bounded-collections.ts";
 import type { Meter, ObservableInstrument, OpenTelemetryApi } from "./api.ts";
-import { scope } from "./conventions.ts";
+import { maxSeries, scope } from "./conventions.ts";
 
 // Metrics that the client tracks itself and reports whenever OpenTelemetry collects metrics. They are not part of the
 // semantic conventions.
@@ -45,6 +46,9 @@ export interface MetricSources {
   end(source: MetricSource): void;
 }
 
+/** A subscription has ten measurements. */
+const maxFinalSums = 10 * maxSeries;
+
 const sourcesByApi = new WeakMap<object, MetricSources>();
 
 /** Returns the sources shared by all clients that use this `api`. */
@@ -75,7 +79,7 @@ function createSources<Context>({ metrics }: OpenTelemetryApi<Context>): MetricS
     const final = entry.measurements.map((measurement) =>
       measurement.name in counters ? measurement : { ...measurement, value: 0 },
     );
-    addMeasurements(finalSums, final);
+    addMeasurements(finalSums, final, maxFinalSums);
   }
 
   function collect(): Measurement[] {
@@ -133,10 +137,14 @@ function observe(meter: Meter, collect: () => Measurement[]): void {
   );
 }
 
-/** Adds each measurement to the sum with the same name and attributes. */
-function addMeasurements(sums: Map<string, Measurement>, measurements: readonly Measurement[]): void {
+/** Adds each measurement to the sum with the same name and attributes. Keeps the latest `limit` sums. */
+function addMeasurements(
+  sums: Map<string, Measurement>,
+  measurements: readonly Measurement[],
+  limit = Number.POSITIVE_INFINITY,
+): void {
   for (const measurement of measurements) {
     const key = JSON.stringify([measurement.name, measurement.attributes]);
-    sums.set(key, { ...measurement, value: (sums.get(key)?.value ?? 0) + measurement.value });
+    setBounded(sums, key, { ...measurement, value: (sums.get(key)?.value ?? 0) + measurement.value }, limit);
   }
 }

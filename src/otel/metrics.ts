@@ -2,8 +2,9 @@ import type { Danube } from "../client/danube.ts";
 import { brokerTopicName } from "../cluster/topics/partition-layout.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
+import { setBounded } from "../lib/bounded-collections.ts";
 import { now } from "../lib/time.ts";
-import { destinationAttributes } from "./conventions.ts";
+import { destinationAttributes, maxSeries } from "./conventions.ts";
 import type { Measurement, MetricSource } from "./metric-sources.ts";
 
 /** Counts the pending sends for a topic. */
@@ -20,7 +21,7 @@ export class ClientMetrics implements MetricSource {
   readonly #status: Danube["status"];
   readonly #labelOf: (subscription: string) => string;
   readonly #outboxes = new Map<string, Outbox>();
-  /** A 0 for each stall so far, because OpenTelemetry treats an unreported value as unchanged. */
+  /** A 0 for each recent stall, because OpenTelemetry treats an unreported value as unchanged. */
   readonly #zeros = new Map<string, Measurement>();
 
   constructor({ status }: Danube, labelOf: (subscription: string) => string) {
@@ -28,10 +29,26 @@ export class ClientMetrics implements MetricSource {
     this.#status = status;
   }
 
+  /** Call this for each send, because an outbox without messages can be evicted. */
   outbox(topic: string): Outbox {
-    const outbox = this.#outboxes.get(topic) ?? { queued: 0, inFlight: 0, owner: this };
-    this.#outboxes.set(topic, outbox);
+    let outbox = this.#outboxes.get(topic);
+    if (!outbox) {
+      this.#evictEmptyOutboxes();
+      outbox = { queued: 0, inFlight: 0, owner: this };
+      this.#outboxes.set(topic, outbox);
+    }
     return outbox;
+  }
+
+  #evictEmptyOutboxes(): void {
+    for (const [topic, { queued, inFlight }] of this.#outboxes) {
+      if (this.#outboxes.size < maxSeries) {
+        return;
+      }
+      if (queued + inFlight === 0) {
+        this.#outboxes.delete(topic);
+      }
+    }
   }
 
   read(): Measurement[] {
@@ -42,7 +59,7 @@ export class ClientMetrics implements MetricSource {
       return { name: "stalls", value: 1, attributes: { ...destination, "messaging.danube.stall.code": code } };
     });
     for (const { name, attributes } of currentStalls) {
-      this.#zeros.set(JSON.stringify([name, attributes]), { name, value: 0, attributes });
+      setBounded(this.#zeros, JSON.stringify([name, attributes]), { name, value: 0, attributes }, maxSeries);
     }
     const attributes = destinationAttributes({});
     return [

@@ -4,9 +4,11 @@ import type { InstrumentedClient, Telemetry } from "../client/telemetry.ts";
 import type { Message } from "../consumer/message.ts";
 import type { Subscription } from "../consumer/subscription.ts";
 import { checkArguments, withArgumentChecks } from "../lib/arguments.ts";
+import { RecentSet, setBounded } from "../lib/bounded-collections.ts";
 import type { ProducerOptions } from "../producer/options.ts";
 import type { Producer } from "../producer/types.ts";
 import type { OpenTelemetryApi } from "./api.ts";
+import { maxSeries } from "./conventions.ts";
 import { type MetricSource, sourcesOf } from "./metric-sources.ts";
 import { ClientMetrics, SubscriptionMetrics } from "./metrics.ts";
 import { createOperationFactory, type Operation } from "./operations.ts";
@@ -58,7 +60,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
   const messageContexts = new WeakMap<object, { context: Context; id: string }>();
 
   /** The names of the application's subscriptions that are not temporary. */
-  const durableNames = new Set<string>();
+  const durableNames = new RecentSet<string>(maxSeries);
 
   /** The name of a subscription in metrics. Each random name would add series for the life of the process. */
   const labelOf = (name: string) => (durableNames.has(name) ? name : name.replace(uuidPattern, "{uuid}"));
@@ -118,8 +120,11 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
 
   function getAckOperation(topic: string, subscription: string): Operation<Context> {
     const key = `${topic} ${subscription}`;
-    const begin = ackOperations.get(key) ?? createOperation({ type: "settle", name: "ack", topic, subscription });
-    ackOperations.set(key, begin);
+    let begin = ackOperations.get(key);
+    if (!begin) {
+      begin = createOperation({ type: "settle", name: "ack", topic, subscription });
+      setBounded(ackOperations, key, begin, maxSeries);
+    }
     return begin;
   }
 
@@ -147,8 +152,7 @@ export function openTelemetry<Context>(api: OpenTelemetryApi<Context>): OpenTele
 
     function wrapProducer<T>(producer: Producer<T>): Producer<T> {
       addSource(clientMetrics);
-      const outbox = clientMetrics.outbox(producer.topic);
-      return instrumentProducer(producer, api, createOperation, outbox);
+      return instrumentProducer(producer, api, createOperation, clientMetrics);
     }
 
     const instrumented: InstrumentedClient = {

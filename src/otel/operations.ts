@@ -1,3 +1,4 @@
+import { setBounded } from "../lib/bounded-collections.ts";
 import { now } from "../lib/time.ts";
 import type { OpenTelemetryApi, SpanContext, Tracer } from "./api.ts";
 import {
@@ -5,6 +6,7 @@ import {
   destinationAttributes,
   durationBuckets,
   errorType,
+  maxSeries,
   safeErrorMessage,
   scope,
   serverAttributes,
@@ -107,7 +109,6 @@ export function createOperationFactory<Context>(api: OpenTelemetryApi<Context>):
       "messaging.operation.type": type,
     };
     const spanName = `${name} ${where.topic}`;
-    // Attributes are cached by partition, broker and error type. There are few combinations, so the cache stays small.
     const attributeCache = new Map<string, { all: Attributes; specific: Attributes }>();
 
     /**
@@ -123,7 +124,7 @@ export function createOperationFactory<Context>(api: OpenTelemetryApi<Context>):
           ...(error !== undefined && { "error.type": error }),
         };
         attributes = { all: { ...common, ...specific }, specific };
-        attributeCache.set(key, attributes);
+        setBounded(attributeCache, key, attributes, maxSeries);
       }
       return attributes;
     }

@@ -4,7 +4,7 @@ import { type CloseOptions, rejectSendArguments, type SendOptions, sendOptionNam
 import type { Producer } from "../producer/types.ts";
 import { createWritable } from "../producer/writable.ts";
 import type { OpenTelemetryApi } from "./api.ts";
-import type { Outbox } from "./metrics.ts";
+import type { ClientMetrics } from "./metrics.ts";
 import type { OperationFactory } from "./operations.ts";
 import { SendTracker } from "./send-tracker.ts";
 
@@ -13,11 +13,13 @@ export function instrumentProducer<T, Context>(
   producer: Producer<T>,
   api: OpenTelemetryApi<Context>,
   createOperation: OperationFactory<Context>,
-  outbox: Outbox,
+  metrics: ClientMetrics,
 ): Producer<T> {
   const { topic, name } = producer;
   const begin = createOperation({ type: "send", name: "send", topic });
   const details = { "messaging.client.id": name };
+  // Reports 0 until the first send.
+  metrics.outbox(topic);
 
   const send: Producer<T>["send"] = (payload, options, extra: unknown = undefined) => {
     const rejected = extra !== undefined && rejectSendArguments(payload, options, extra);
@@ -33,6 +35,7 @@ export function instrumentProducer<T, Context>(
       userAttributes === emptyAttributes
         ? undefined
         : api.trace.getSpanContext(api.propagation.extract(api.ROOT_CONTEXT, userAttributes));
+    const outbox = metrics.outbox(topic);
     const operation = begin({
       details,
       // The partition is not chosen yet.
