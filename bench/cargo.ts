@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import process from "node:process";
 import { run } from "../scripts/run.ts";
 
 /** The path of an executable, or the reason why it is unavailable. */
@@ -8,8 +9,16 @@ export type BuildResult = { path: string } | { missing: string };
 /** Ignored by both git and the linter. */
 const targetDir = resolve("node_modules/.cache/danube-bench");
 
-/** Builds an executable from bench/rust. The first build takes minutes; later builds are cached. */
+/**
+ * Builds an executable from bench/rust, unless DANUBE_BENCH_PROGRAMS names a folder that has it. The first build takes
+ * minutes; later builds are cached.
+ */
 export async function cargoBuild(program: string, features: readonly string[] = []): Promise<BuildResult> {
+  const prebuiltDir = process.env["DANUBE_BENCH_PROGRAMS"];
+  if (prebuiltDir) {
+    const path = resolve(prebuiltDir, program);
+    return existsSync(path) ? { path } : { missing: `${path} does not exist` };
+  }
   const { code: versionExitCode } = await run("cargo", ["--version"]);
   if (versionExitCode !== 0) {
     return { missing: "cargo is not installed" };

@@ -49,6 +49,9 @@
 //
 // Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
 //
+// The Rust programs use the client that bench/rust/Cargo.toml names. To compare with another version, set
+// DANUBE_BENCH_PROGRAMS to a folder with your own builds of them.
+//
 // The benchmark also runs as `bun bench/main.ts` and `deno run -A bench/main.ts`. cold always starts all runtimes.
 //
 // Rates use one producer, one connection, 1 KiB payloads and reliable dispatch. Each server runs in a separate process:

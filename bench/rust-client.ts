@@ -87,7 +87,7 @@ function createPairs(server: Server, path: string, { transports, rows }: RustCom
 }
 
 async function runRustClient(path: string, url: string, producers: number, seconds: number): Promise<Measurement> {
-  const { code, output } = await run(path, [url, String(producers), String(seconds), String(payload.length)]);
+  const { code, output } = await run(path, ["rate", url, String(producers), String(seconds), String(payload.length)]);
   if (code !== 0) {
     throw new Error(`the Rust client exited with code ${code}:\n${output}`);
   }

@@ -1,7 +1,10 @@
 //! Typical use of the Rust client: producers share one client, one connection and one reliable topic. Each producer
 //! sends sequentially, because it holds a lock and concurrent sends are no faster.
 //!
-//! rust-client URL PRODUCERS SECONDS PAYLOAD_BYTES: prints {"perSecond":…,"cpuMicros":…} and exits.
+//! rust-client rate URL PRODUCERS SECONDS PAYLOAD_BYTES: prints {"perSecond":…,"cpuMicros":…} and exits.
+//!
+//! rust-client first URL TOPIC DISPATCH PARTITIONS: prints the time from creating a client to its first acknowledged
+//! message as {"milliseconds":…}. DISPATCH is "reliable" or "non-reliable". PARTITIONS is 0 for an unpartitioned topic.
 
 use std::{
     env,
@@ -9,7 +12,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Instant, SystemTime, UNIX_EPOCH},
 };
 
 use danube_client::{DanubeClient, Producer};
@@ -22,15 +25,40 @@ mod generated_id;
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
     let arguments: Vec<String> = env::args().skip(1).collect();
-    let [url, producers, seconds, bytes] = arguments.as_slice() else {
-        return Err("rust-client URL PRODUCERS SECONDS PAYLOAD_BYTES".into());
-    };
-    let payload = noise(bytes.parse()?);
+    match arguments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
+        ["rate", url, producers, seconds, bytes] => {
+            rate(url, producers.parse()?, seconds.parse()?, noise(bytes.parse()?)).await
+        }
+        ["first", url, topic, dispatch @ ("reliable" | "non-reliable"), partitions] => {
+            first(url, topic, *dispatch == "reliable", partitions.parse()?).await
+        }
+        _ => Err("invalid arguments; see bench/rust/src/rust_client.rs".into()),
+    }
+}
+
+async fn first(url: &str, topic: &str, is_reliable: bool, partitions: usize) -> Result<(), Failure> {
+    let start = Instant::now();
+    let client = DanubeClient::builder().service_url(url).build().await?;
+    let mut builder = client.new_producer().with_topic(topic).with_name("bench");
+    if is_reliable {
+        builder = builder.with_reliable_dispatch();
+    }
+    if partitions > 0 {
+        builder = builder.with_partitions(partitions);
+    }
+    let mut producer = builder.build()?;
+    producer.create().await?;
+    producer.send(b"hello".to_vec(), attributes(0)).await?;
+    println!(r#"{{"milliseconds":{}}}"#, start.elapsed().as_secs_f64() * 1e3);
+    Ok(())
+}
+
+async fn rate(url: &str, producers: usize, seconds: f64, payload: Vec<u8>) -> Result<(), Failure> {
     let client = DanubeClient::builder().service_url(url).build().await?;
     let acknowledged = Arc::new(AtomicU64::new(0));
     let stopped = Arc::new(AtomicBool::new(false));
     let mut loops = JoinSet::new();
-    for producer in create_all(&client, producers.parse()?).await? {
+    for producer in create_all(&client, producers).await? {
         let (payload, acknowledged, stopped) = (payload.clone(), acknowledged.clone(), stopped.clone());
         loops.spawn(async move {
             while !stopped.load(Relaxed) {
@@ -40,7 +68,7 @@ async fn main() -> Result<(), Failure> {
             Ok::<_, Failure>(())
         });
     }
-    let figures = measure(&acknowledged, seconds.parse()?).await;
+    let figures = measure(&acknowledged, seconds).await;
     stopped.store(true, Relaxed);
     while let Some(ended) = loops.join_next().await {
         ended??;
