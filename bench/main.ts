@@ -31,8 +31,12 @@
 //   npm run bench -- paths        CPU time of stripping, transforms, validation, Avro times, a CSV import and a replay of
 //                                 dead letters, at the usual size and at ten times that; a growth above 10 is faster than
 //                                 the input's; the CLI runs in the benchmark's process, so its start is not included
+//   npm run bench -- growth       elapsed time, CPU time and memory of a backlog, key-shared consumers, replicas, partitions,
+//                                 `deployTopic`, dead letters and large messages, at the usual size and at ten times that;
+//                                 a run includes connecting and closing; the memory is the peak of the live heap and buffers
+//                                 in one further run; on Linux, DANUBE_TEST_PID adds the CPU time of that broker process
 //
-//   --rounds N          number of rounds (default: 5 for rates, 3 for wan, otherwise 10)
+//   --rounds N          number of rounds (default: 5 for rates, 3 for wan and growth, otherwise 10)
 //   --seconds N         duration of each row in each round (default: 10 for wan, 0.5 for features, otherwise 2)
 //   --rtt N             round-trip time for wan, in milliseconds (default: 150)
 //   --json              print JSON
@@ -44,7 +48,7 @@
 //                       "broker: h2load, 64 in flight"; rust matches the names of our rows; cold matches
 //                       "RUNTIME, TRANSPORT"; wan matches cells, such as "8 Mbit/s, 32 KiB" or
 //                       "import: key, sorted, 8 partitions, 20 ms, 100 B"
-//   --against FOLDER    alternate with the library of another built checkout, for rates, consume, features, paths and cold;
+//   --against FOLDER    alternate with the library of another built checkout, for rates, consume, features, paths, growth and cold;
 //                       the imports of wan accept several folders, separated by commas
 //
 // Set DANUBE_TEST_URL=http://host:6650,… to use external brokers. The embedded broker is limited by JavaScript speed.
@@ -99,6 +103,7 @@ import { parseArgs } from "node:util";
 import { benchColdStart } from "./cold.ts";
 import { benchConsume } from "./consume.ts";
 import { benchFeatures } from "./features/features.ts";
+import { benchGrowth } from "./growth/growth.ts";
 import { benchIdle } from "./idle.ts";
 import { benchMemory } from "./memory.ts";
 import { benchPaths } from "./paths/paths.ts";
@@ -134,7 +139,7 @@ const [benchmark = "rates", ...extraArgs] = positionals;
 const { json, against } = values;
 const [rttMs, messages] = [Number(values.rtt), Number(values.messages)];
 const seconds = Number(values.seconds ?? (benchmark === "wan" ? 10 : benchmark === "features" ? 0.5 : 2));
-const rounds = Number(values.rounds ?? (benchmark === "rates" ? 5 : benchmark === "wan" ? 3 : 10));
+const rounds = Number(values.rounds ?? (benchmark === "rates" ? 5 : ["wan", "growth"].includes(benchmark) ? 3 : 10));
 const serverThreads = values["server-threads"] === undefined ? undefined : Number(values["server-threads"]);
 const transports = transportNames.filter((name) => values.transport.includes(name));
 const servers = serverNames.filter((name) => values.server.includes(name));
@@ -171,6 +176,8 @@ if (extraArgs.length > 0 || !areNumbersValid || !areNamesValid || !rows) {
   await benchFeatures({ against, rounds, seconds, json, rows });
 } else if (benchmark === "paths") {
   await benchPaths({ against, rounds, json, rows });
+} else if (benchmark === "growth") {
+  await benchGrowth({ against, rounds, json, rows });
 } else if (benchmark === "telemetry") {
   await benchTelemetry({ rounds, seconds, json });
 } else {
@@ -199,7 +206,7 @@ function printUsage(): void {
   ];
   const list = options.map((option) => `[--${option}]`).join(" ");
   console.error(
-    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | memory | idle | scale | telemetry | features | paths] ${list} [--json]`,
+    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | memory | idle | scale | telemetry | features | paths | growth] ${list} [--json]`,
   );
   process.exitCode = 2;
 }
