@@ -8,8 +8,15 @@ import type { AdminCalls } from "./calls.ts";
 import { metadataStoreFailure } from "./errors.ts";
 import { listVisibleTopics, selectPartitions, topicNotFoundError } from "./find-topics.ts";
 import { retryWhile } from "./retry-while.ts";
+import { writeEach } from "./write-each.ts";
 
 const { getSubscriptionDispatchConfig, setSubscriptionDispatchConfig } = TopicAdmin.method;
+
+/** Reads the window of a topic or partition, without checking that it exists. */
+export async function fetchWindow(calls: AdminCalls, topic: string, subscription: string): Promise<number | undefined> {
+  const { dispatchConfig } = await calls.call(getSubscriptionDispatchConfig, { topic, subscription }, topic);
+  return dispatchConfig?.maxUnackedMessages;
+}
 
 export function createWindowMethods(calls: AdminCalls): Pick<AdminSubscriptions, "window" | "setWindow"> {
   /** Brokers accept any name in both calls, including the base name of a partitioned topic, where it has no effect. */
@@ -26,8 +33,7 @@ export function createWindowMethods(calls: AdminCalls): Pick<AdminSubscriptions,
       topic = parseTopicOrPartition(topic);
       checkNonEmptyString("subscription", subscription);
       const [{ topic: name }] = await findParts(topic);
-      const { dispatchConfig } = await calls.call(getSubscriptionDispatchConfig, { topic: name, subscription }, name);
-      return dispatchConfig?.maxUnackedMessages;
+      return fetchWindow(calls, name, subscription);
     },
 
     async setWindow(topic, subscription, size) {
@@ -38,10 +44,10 @@ export function createWindowMethods(calls: AdminCalls): Pick<AdminSubscriptions,
       if (parts[0].dispatch !== "reliable") {
         throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable, so its subscriptions have no window`);
       }
-      for (const { topic: name } of parts) {
+      await writeEach(parts, ({ topic: name }) => {
         const request = { topic: name, subscription, dispatchConfig: { maxUnackedMessages: size } };
-        await retryWhile(metadataStoreFailure, () => calls.call(setSubscriptionDispatchConfig, request, name));
-      }
+        return retryWhile(metadataStoreFailure, () => calls.call(setSubscriptionDispatchConfig, request, name));
+      });
     },
   };
 }
