@@ -1,6 +1,6 @@
-import { bunBuildHint } from "../../lib/bun-build-hint.ts";
 import { type CreateTransport, maxReceiveBytes } from "../broker-transport.ts";
 import type { BuiltInTransport } from "../select-transport.ts";
+import { noDialOptions } from "./dial-options.ts";
 import { createGrpcWebClient } from "./grpc-web-client.ts";
 import { createFetchUnary } from "./unary.ts";
 
@@ -11,5 +11,5 @@ export const fetchTransport: CreateTransport = (url, options) =>
 /** The `"fetch"` transport, which is the same in all runtimes. */
 export const builtInFetch: BuiltInTransport = {
   create: fetchTransport,
-  checkDialOptions: `fetch uses the TLS and proxy settings of the runtime${bunBuildHint}`,
+  checkDialOptions: noDialOptions,
 };

@@ -1,8 +1,8 @@
+import type { CreateStreamingTransport } from "../broker-transport.ts";
 import type { Dial } from "../dial/byte-stream.ts";
 import { checkTls } from "../dial/check-tls.ts";
 import { resolveTls } from "../dial/resolve-tls.ts";
-import { streamingFetchTransport } from "../fetch/stream.ts";
-import { builtInFetch } from "../fetch/transport.ts";
+import { noDialOptions } from "../fetch/dial-options.ts";
 import { lazyTransport } from "../lazy-transport.ts";
 import type { BuiltInTransport, TransportTable } from "../select-transport.ts";
 import { streamingSocketTransport } from "../socket/stream.ts";
@@ -10,12 +10,14 @@ import { streamingSocketTransport } from "../socket/stream.ts";
 // Transports of the full entry points. Connect is loaded by the first call that needs it, because Connect and
 // protobuf-es take longer to load than the rest of the library.
 
-/** The `"fetch"` transport, with streaming and interceptors. */
-export const fetchWithConnect: BuiltInTransport = {
-  ...builtInFetch,
-  create: streamingFetchTransport,
-  createIntercepted: lazyTransport(async () => (await import("../fetch/intercepted.ts")).interceptedFetch),
-};
+/** The `"fetch"` transport that `create` implements, with interceptors. */
+export function fetchWithConnect(create: CreateStreamingTransport): BuiltInTransport {
+  return {
+    create,
+    createIntercepted: lazyTransport(async () => (await import("../fetch/intercepted.ts")).interceptedFetch),
+    checkDialOptions: noDialOptions,
+  };
+}
 
 /** The `"socket"` transport over `dial`, with streaming and interceptors. */
 export function socketWithConnect(

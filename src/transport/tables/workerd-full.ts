@@ -1,4 +1,5 @@
 import { dialWorkerd } from "../dial/workerd.ts";
+import { streamingFetchTransport } from "../fetch/stream.ts";
 import type { TransportTable } from "../select-transport.ts";
 import { adaptLazily, fetchWithConnect, socketWithConnect } from "./with-connect.ts";
 import { workerdSocket, workerdTransports } from "./workerd.ts";
@@ -10,6 +11,6 @@ export const fullWorkerdTransports: TransportTable = {
   ...workerdTransports,
   auto: socket,
   socket,
-  fetch: fetchWithConnect,
+  fetch: fetchWithConnect(streamingFetchTransport),
   adapt: adaptLazily,
 };

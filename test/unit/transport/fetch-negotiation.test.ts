@@ -47,9 +47,10 @@ describe.each(["create", "createIntercepted"] as const)("fetch negotiation (%s)"
       return replies.shift()?.();
     });
     const { fetchWithConnect } = await import("../../../src/transport/tables/with-connect.ts");
+    const { streamingFetchTransport } = await import("../../../src/transport/fetch/stream.ts");
     /** Sends a message on a new transport, and resolves to "ok" or the kind of failure. */
     async function send(isReplacement = false): Promise<string> {
-      const transport = fetchWithConnect[variant]?.(url, { isReplacement });
+      const transport = fetchWithConnect(streamingFetchTransport)[variant]?.(url, { isReplacement });
       const result = await new Promise<string>((resolve) => {
         transport?.unary(
           { rpc: sendMessage, request: new Uint8Array(5), header: [], timeoutMs: 5_000 },
