@@ -8,6 +8,7 @@ import { createSharedRoutes, type RouteProvider } from "../producer/routing.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { selectTransport } from "../transport/select-transport.ts";
 import type { Build } from "./builds/build.ts";
+import type { createLeakWarnings } from "./leak-warnings.ts";
 import { type ConnectArgument, type ResolvedOptions, resolveOptions } from "./options.ts";
 import { type ClientTelemetry, createClientTelemetry } from "./telemetry.ts";
 
@@ -25,6 +26,8 @@ export interface ClientSetup {
   readonly sendOutages: SendOutages;
   readonly watchGrowth: WatchGrowth;
   readonly telemetry: ClientTelemetry | undefined;
+  /** Omitted in Workers, whose clients and producers end with their request. */
+  readonly createLeakWarnings?: typeof createLeakWarnings;
   /** Set in Workers, which create one client per request. */
   readonly isPerRequest?: boolean;
   /** Producers set up by earlier requests of a Worker. */
