@@ -178,6 +178,33 @@ export function checkEagerImports(): void {
   }
 }
 
+/** The folders that a publisher does not need with the default transport. */
+const onDemandFolders = /^src\/(consumer|requester|client\/deployment|transport\/(connect|fetch|node))\//;
+
+/** The files of those folders that the main entry point loads anyway. */
+const eagerExceptions = [
+  // `subscribe`, `createRequester` and `connect` check their options before they load anything.
+  "src/consumer/dead-letters/letter-topic.ts",
+  "src/consumer/decoding/payload-decoder.ts",
+  "src/consumer/jobs/payload.ts",
+  "src/consumer/load-consumer.ts",
+  "src/consumer/options.ts",
+  "src/consumer/subscribe.ts",
+  "src/requester/create-requester.ts",
+  "src/requester/load-requester.ts",
+  "src/requester/types.ts",
+  "src/transport/fetch/dial-options.ts",
+  // Publishers cancel tasks too.
+  "src/consumer/jobs/canceled-tasks.ts",
+  "src/requester/cancel.ts",
+];
+
+export function checkPublisherImports(): void {
+  const { files } = collectEagerImports("src/entries/main.ts");
+  const eager = [...files].filter((file) => onDemandFolders.test(file));
+  assertSame("the files that a publisher loads without need", eager.toSorted(), eagerExceptions.toSorted());
+}
+
 /** The other entry points, and the runtime modules that each may load. */
 const otherEntries: Record<string, readonly string[]> = {
   edge: ["cloudflare:sockets"],

@@ -4,7 +4,13 @@ import { test } from "vitest";
 import { bundles, checkSize, titleOf } from "../../../scripts/bundles.ts";
 import { checkCodesDocumented } from "../../../scripts/checks/codes.ts";
 import { checkDependenciesDocumented, checkDocComments } from "../../../scripts/checks/docs.ts";
-import { checkEagerImports, checkEntryPoints, checkLayers, checkNoCycles } from "../../../scripts/checks/imports.ts";
+import {
+  checkEagerImports,
+  checkEntryPoints,
+  checkLayers,
+  checkNoCycles,
+  checkPublisherImports,
+} from "../../../scripts/checks/imports.ts";
 import { checkManifests } from "../../../scripts/checks/manifests.ts";
 import { checkLinkTargets, checkUniqueTypeNames } from "../../../scripts/checks/names.ts";
 import { checkPathsExist } from "../../../scripts/checks/paths.ts";
@@ -35,6 +41,7 @@ const checks: Record<string, () => Promise<void> | void> = {
   "imports respect the order of the architecture layers": checkLayers,
   "src/ has no import cycles": checkNoCycles,
   "the main entry point does not load heavy codecs eagerly": checkEagerImports,
+  "the main entry point loads consumers, requesters and other transports on demand": checkPublisherImports,
   "the Workers and browser entry points export the same names as the main entry point": checkEntryPoints,
   ...Object.fromEntries(bundles.map((bundle) => [titleOf(bundle), () => checkSize(bundle)])),
   "the reports in api/ match the public types": () => runCommand("node", ["scripts/api-report.ts", "check"]),
