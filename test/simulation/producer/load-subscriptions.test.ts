@@ -70,6 +70,22 @@ describe("a subscription whose consumer is down keeps its backlog", () => {
     expect(app.warnings()).toEqual([]);
   });
 
+  scenario.slow("after a move of a partition that takes its dispatch from the first one", async (sim) => {
+    const { cluster, danube } = await start(sim);
+    const events = { topic: "/default/events", subscription: "billing" };
+    const second = `${events.topic}-part-1`;
+    await cluster.createTopic(events.topic, { partitions: 2 });
+    await (await danube.subscribe(events)).close();
+    const producer = await danube.createProducer({ topic: events.topic, route: () => 1 });
+    await producer.send("before");
+    await sim.sleep(1_000);
+    await cluster.moveTopic(second, (ownerOf(cluster, second) + 1) % 3);
+    await sendBacklog(producer);
+    const missed = new Set(backlog);
+    await (await danube.subscribe(events)).run(({ text }) => missed.delete(text()), { forMs: 5_000 });
+    expect(missed.size).toBe(0);
+  });
+
   scenario.each(["billing", "team/billing"])("without ManageTopic, if it is listed (%s)", async (sim, name) => {
     const { app, cluster, createProducer, move, missedBy } = await start(sim, "ListSubscriptions");
     const producer = await createProducer({ subscriptions: [{ name }] });
