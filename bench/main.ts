@@ -14,7 +14,11 @@
 //   npm run bench -- cold         time from process start to the first acknowledged message in each runtime, compared
 //                                 with an empty script and nats.js; also the CPU time of the import, compared with a
 //                                 single-file bundle
-//   npm run bench -- round-trips  sequential calls until the first message is acknowledged, for each kind of producer
+//   npm run bench -- round-trips  sequential and total calls until the first message to an existing topic is
+//                                 acknowledged, for each kind of producer
+//   npm run bench -- first-message
+//                                 time from a new client to the first acknowledged message of a new topic, compared
+//                                 with the Rust client; --rows matches names like "reliable, 8 partitions"
 //   npm run bench -- memory       checks that memory stays flat over 1,000,000 sent and received messages
 //                                 (--messages), also with short-lived producers and subscriptions; exits with 1 if
 //                                 it grows; --rows matches "sent", "received", "producers" and "subscriptions"
@@ -103,6 +107,7 @@ import { parseArgs } from "node:util";
 import { benchColdStart } from "./cold.ts";
 import { benchConsume } from "./consume.ts";
 import { benchFeatures } from "./features/features.ts";
+import { benchFirstMessage } from "./first-message.ts";
 import { benchGrowth } from "./growth/growth.ts";
 import { benchIdle } from "./idle.ts";
 import { benchMemory } from "./memory.ts";
@@ -166,6 +171,8 @@ if (extraArgs.length > 0 || !areNumbersValid || !areNamesValid || !rows) {
   await benchColdStart({ against, rounds, json, transports: transports.filter(isDirect), rows });
 } else if (benchmark === "round-trips") {
   await printRoundTrips(json);
+} else if (benchmark === "first-message") {
+  process.exitCode = (await benchFirstMessage({ rounds, json, rows })) ? 0 : 1;
 } else if (benchmark === "memory") {
   process.exitCode = (await benchMemory(messages, rows, json)) ? 0 : 1;
 } else if (benchmark === "idle") {
@@ -206,7 +213,7 @@ function printUsage(): void {
   ];
   const list = options.map((option) => `[--${option}]`).join(" ");
   console.error(
-    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | memory | idle | scale | telemetry | features | paths | growth] ${list} [--json]`,
+    `usage: npm run bench -- [rates | rust | consume | request | wan | cold | round-trips | first-message | memory | idle | scale | telemetry | features | paths | growth] ${list} [--json]`,
   );
   process.exitCode = 2;
 }
