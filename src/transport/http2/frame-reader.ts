@@ -21,20 +21,16 @@ export type OnFrame = (
  * frame (§4.2), and propagates errors from `onFrame`.
  */
 export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void {
-  // The bytes of an incomplete frame.
-  let buffer = new Uint8Array(0);
+  // An incomplete frame. The buffer has the size of the header until that is complete, and then that of the frame.
+  let buffer = empty;
   let bufferedBytes = 0;
 
-  /** Reads the complete frames in `bytes` and returns the offset of the first incomplete one. */
-  function read(bytes: Uint8Array, end: number): number {
-    let offset = 0;
-    while (end - offset >= frameHeaderBytes) {
-      const length = readUint32(bytes, offset) >>> 8;
-      if (length > defaultMaxFrameSize) {
-        throw new ConnectionError(ErrorCode.frameSizeError, `frame of ${length} bytes exceeds the maximum frame size`);
-      }
+  /** Reads the complete frames from `offset` on, and returns the offset of the first incomplete one. */
+  function read(bytes: Uint8Array, offset: number): number {
+    while (bytes.length - offset >= frameHeaderBytes) {
+      const length = readLength(bytes, offset);
       const start = offset + frameHeaderBytes;
-      if (end - start < length) {
+      if (bytes.length - start < length) {
         break;
       }
       // §4.1: the first bit of the stream ID is reserved.
@@ -45,40 +41,52 @@ export function createFrameReader(onFrame: OnFrame): (chunk: Uint8Array) => void
     return offset;
   }
 
-  /** Appends a chunk to the buffered bytes. */
-  function append(chunk: Uint8Array, from: number): void {
-    const needed = bufferedBytes + chunk.length - from;
-    if (buffer.length < needed) {
-      // Allocate enough space for the largest frame, so that a frame that arrives byte by byte is not copied
-      // repeatedly.
-      const larger = new Uint8Array(Math.max(needed, frameHeaderBytes + defaultMaxFrameSize));
-      larger.set(buffer.subarray(0, bufferedBytes));
-      buffer = larger;
+  /** Fills the buffer from `offset` on, and returns the offset of the first byte that did not fit. */
+  function fill(chunk: Uint8Array, offset: number): number {
+    if (bufferedBytes === 0) {
+      buffer = new Uint8Array(frameHeaderBytes);
     }
-    buffer.set(from === 0 ? chunk : chunk.subarray(from), bufferedBytes);
-    bufferedBytes = needed;
+    const part = chunk.subarray(offset, offset + buffer.length - bufferedBytes);
+    buffer.set(part, bufferedBytes);
+    bufferedBytes += part.length;
+    if (bufferedBytes === buffer.length) {
+      onBufferFull(buffer);
+    }
+    return offset + part.length;
+  }
+
+  function onBufferFull(bytes: Uint8Array): void {
+    const frameBytes = frameHeaderBytes + readLength(bytes, 0);
+    if (bytes.length < frameBytes) {
+      buffer = new Uint8Array(frameBytes);
+      buffer.set(bytes);
+    } else {
+      // Listeners may hold views of the frame, so its buffer is not reused.
+      buffer = empty;
+      bufferedBytes = 0;
+      read(bytes, 0);
+    }
   }
 
   return (chunk) => {
-    if (bufferedBytes === 0) {
-      const end = read(chunk, chunk.length);
-      if (end < chunk.length) {
-        append(chunk, end);
+    for (let offset = 0; offset < chunk.length;) {
+      if (bufferedBytes === 0) {
+        offset = read(chunk, offset);
       }
-      return;
-    }
-    append(chunk, 0);
-    const end = bufferedBytes;
-    const consumed = read(buffer, end);
-    // Listeners may hold views of `buffer`, so the remainder moves to a new buffer.
-    bufferedBytes = end - consumed;
-    if (consumed > 0) {
-      buffer = buffer.slice(consumed, end);
-    }
-    if (bufferedBytes === 0) {
-      buffer = empty;
+      if (offset < chunk.length) {
+        offset = fill(chunk, offset);
+      }
     }
   };
+}
+
+/** Returns the length of the payload of the frame at `offset`. */
+function readLength(bytes: Uint8Array, offset: number): number {
+  const length = readUint32(bytes, offset) >>> 8;
+  if (length > defaultMaxFrameSize) {
+    throw new ConnectionError(ErrorCode.frameSizeError, `frame of ${length} bytes exceeds the maximum frame size`);
+  }
+  return length;
 }
 
 const empty = new Uint8Array(0);
