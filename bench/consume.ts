@@ -1,13 +1,15 @@
+import { connect } from "../src/entries/main.ts";
 import { cargoBuild } from "./cargo.ts";
-import { type Connect, loadConnect, toOtherCheckoutRow } from "./checkout.ts";
-import { batchesRow, consumerRow, handlerRow } from "./consumer-rows.ts";
-import { type Feeder, startFeeder } from "./feed.ts";
+import { loadConnect, toOtherCheckoutRow } from "./checkout.ts";
+import { type Consumption, fedRow, plainServerRow, type Side } from "./consumer-rows.ts";
+import { startFeeder } from "./feed.ts";
 import { measureLatencies, printLatencies } from "./latency.ts";
 import { withNats } from "./nats.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import type { Row } from "./row.ts";
 import { rustConsumerRow } from "./rust-consumer.ts";
 import { type Server, type ServerName, withServers } from "./servers.ts";
+import { type ShapedLink, startShapedLink } from "./shaped-link.ts";
 import { print, summarizeRows } from "./table.ts";
 
 export interface ConsumeOptions extends RunSettings {
@@ -19,6 +21,9 @@ export interface ConsumeOptions extends RunSettings {
   /** Path of another checkout to compare with. */
   against: string | undefined;
 }
+
+/** The round trip of the distant rows. */
+const rttMs = 20;
 
 /** Measures consumer throughput and end-to-end latency; see main.ts. */
 export async function benchConsume(options: ConsumeOptions): Promise<void> {
@@ -38,7 +43,12 @@ export async function benchConsume(options: ConsumeOptions): Promise<void> {
     using feeder = broker && (await startFeeder(broker.brokers, "."));
     using otherFeeder = broker && options.against ? await startFeeder(broker.brokers, options.against) : undefined;
     const other = otherConnect && otherFeeder && { connect: otherConnect, feeder: otherFeeder };
-    const rows = broker && feeder ? brokerRows(broker, feeder, path, other) : [];
+    using link = broker && (await startShapedLink(broker.brokers, { mbit: 100, rttMs, advertisesRelays: true }));
+    await using resources = new AsyncDisposableStack();
+    const rows =
+      broker && feeder && link
+        ? brokerRows(broker, link, { own: { connect, feeder }, other, rust: path }, resources)
+        : [];
     if (!plain) {
       return await compare(rows, servers, options, skipped, path);
     }
@@ -46,10 +56,8 @@ export async function benchConsume(options: ConsumeOptions): Promise<void> {
       if (!nats) {
         skipped.push("nats.js: not run: nats-server is not installed");
       }
-      const clientRow = { ...consumerRow(plain, "socket", undefined), baselines: nats ? [nats.name] : [] };
-      const otherRows = otherConnect
-        ? [toOtherCheckoutRow(consumerRow(plain, "socket", undefined, 1, otherConnect))]
-        : [];
+      const clientRow = { ...plainServerRow(plain), baselines: nats ? [nats.name] : [] };
+      const otherRows = otherConnect ? [toOtherCheckoutRow(plainServerRow(plain, otherConnect))] : [];
       return compare([...rows, clientRow, ...otherRows, ...(nats ? [nats] : [])], servers, options, skipped, path);
     });
   });
@@ -57,25 +65,26 @@ export async function benchConsume(options: ConsumeOptions): Promise<void> {
 
 function brokerRows(
   server: Server,
-  feeder: Feeder,
-  path: string | undefined,
-  other: { connect: Connect; feeder: Feeder } | undefined,
+  link: ShapedLink,
+  { own, other, rust }: { own: Side; other: Side | undefined; rust: string | undefined },
+  resources: AsyncDisposableStack,
 ): Row[] {
-  const loopRows = [1, 8].flatMap((partitions) => {
-    const label = partitions === 1 ? "1 partition" : `${partitions} partitions`;
-    const rustRowName = `rust client, ${label}`;
-    const clientRow: Row = { ...consumerRow(server, label, feeder, partitions), baselines: [rustRowName] };
+  const consumptions: Consumption[] = [
+    { name: "1 partition", partitions: 1, reader: "loop" },
+    { name: "8 partitions", partitions: 8, reader: "loop" },
+    { name: `${rttMs} ms`, partitions: 1, reader: "loop", link },
+    { name: "handler", partitions: 1, reader: "run" },
+    { name: `batches, ${rttMs} ms`, partitions: 1, reader: "batches", link },
+  ];
+  return consumptions.flatMap((consumption) => {
+    const rustRows =
+      rust && consumption.reader === "loop" ? [rustConsumerRow(rust, server, consumption, own.feeder)] : [];
     return [
-      clientRow,
-      ...(other ? [toOtherCheckoutRow(consumerRow(server, label, other.feeder, partitions, other.connect))] : []),
-      ...(path ? [rustConsumerRow(path, server, rustRowName, feeder, partitions)] : []),
+      { ...fedRow(server, consumption, own, resources), baselines: rustRows.map(({ name }) => name) },
+      ...(other ? [toOtherCheckoutRow(fedRow(server, consumption, other, resources))] : []),
+      ...rustRows,
     ];
   });
-  const ownRows = [handlerRow, batchesRow].flatMap((createRow) => [
-    { ...createRow(server, feeder), baselines: [] },
-    ...(other ? [toOtherCheckoutRow(createRow(server, other.feeder, other.connect))] : []),
-  ]);
-  return [...loopRows, ...ownRows];
 }
 
 async function compare(

@@ -1,93 +1,102 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Danube, type Message, type Subscription } from "../src/entries/main.ts";
 import type { Connect } from "./checkout.ts";
-import type { Feed, Feeder } from "./feed.ts";
+import type { Feeder } from "./feed.ts";
 import { measure, type Row } from "./row.ts";
 import type { Server } from "./servers.ts";
-import { startShapedLink } from "./shaped-link.ts";
+import type { ShapedLink } from "./shaped-link.ts";
 import { type Load, payload, uniqueTopic } from "./workloads.ts";
+
+/** A way to consume a topic. */
+export interface Consumption {
+  name: string;
+  partitions: number;
+  reader: keyof typeof readers;
+  /** The link between the consumer and the brokers. Default: a direct connection. */
+  link?: ShapedLink;
+}
+
+/** A checkout's library, and the feeder that publishes with it. */
+export interface Side {
+  connect: Connect;
+  feeder: Feeder;
+}
+
+type Reader = (subscription: Subscription, handle: (message: Message) => void) => Promise<unknown>;
+
+const readers = {
+  async loop(subscription, handle) {
+    for await (const message of subscription) {
+      handle(message);
+    }
+  },
+  async batches(subscription, handle) {
+    for await (const batch of subscription.batches()) {
+      batch.forEach(handle);
+    }
+  },
+  run: (subscription, handle) => subscription.run(handle),
+} satisfies Record<string, Reader>;
 
 /** The `message.id` of a message that carries a generated ID. */
 const generatedIdPattern = /^[0-9a-f]{16}-\d+$/;
+/** The client enlarges the window after it has seen a fast stream for a second. */
+const windowGrowthMs = 2_000;
 
-/** Sends the message that the plain server repeats. */
-async function feedOnce(danube: Danube, topic: string): Promise<Feed> {
-  await using producer = await danube.createProducer({ topic, dispatch: "reliable" });
-  await producer.send(payload);
-  return { start() {}, recordAck() {}, end() {} };
-}
-
-/** A row that consumes a topic. The feeder publishes the messages; without one, the server repeats one. */
-export function consumerRow(
-  { name: server, brokers }: Server,
-  name: string,
-  feeder: Feeder | undefined,
-  partitions = 1,
-  connectClient: Connect = connect,
-  read: typeof readMessages = readMessages,
-): Row {
+/** A row that consumes the message that the plain server repeats. */
+export function plainServerRow({ name: server, brokers }: Server, connectClient: Connect = connect): Row {
   // One client for all rounds, as in an application. It does not keep the process alive.
   let danube: Danube | undefined;
   return {
     server,
-    name,
+    name: "socket",
     inFlight: 0,
     async run(seconds) {
       danube ??= connectClient({ brokers });
       const topic = uniqueTopic();
-      const feed = await (feeder?.feed(topic, partitions) ?? feedOnce(danube, topic));
-      const subscription = await danube.subscribe({
-        topic,
-        subscription: "bench",
-        create: { dispatch: "reliable" },
-      });
-      feed.start();
-      return measure(startConsuming(subscription, feed, connectClient === connect, read), seconds);
+      await using producer = await danube.createProducer({ topic, dispatch: "reliable" });
+      await producer.send(payload);
+      const subscription = await danube.subscribe({ topic, subscription: "bench" });
+      return await measure(startConsuming(subscription, readers.loop, connectClient === connect), seconds);
     },
   };
 }
 
-/** A row that consumes one partition with `run` instead of a loop. */
-export function handlerRow(server: Server, feeder: Feeder, connectClient?: Connect): Row {
-  return consumerRow(server, "handler", feeder, 1, connectClient, async (subscription, handle) => {
-    await subscription.run(handle);
-  });
-}
+/** A row with one subscription for all rounds, as in an application. The feeder pauses between them. */
+export function fedRow(server: Server, consumption: Consumption, side: Side, resources: AsyncDisposableStack): Row {
+  const { name, partitions, reader, link } = consumption;
 
-/** A row that reads `batches()` over a distant link, where the rate depends on how much of the window a batch uses. */
-export function batchesRow({ name: server, brokers }: Server, feeder: Feeder, connectClient: Connect = connect): Row {
-  const rttMs = 20;
+  async function open() {
+    const brokers = link ? server.brokers.map(link.urlOf) : server.brokers;
+    const danube = resources.use(side.connect({ brokers }));
+    const topic = uniqueTopic();
+    const feed = await side.feeder.feed(topic, partitions);
+    resources.defer(feed.end);
+    const subscription = await danube.subscribe({ topic, subscription: "bench" });
+    const load = startConsuming(subscription, readers[reader], side.connect === connect, feed.recordAck);
+    resources.defer(load.stop);
+    feed.start();
+    await sleep(windowGrowthMs);
+    await feed.pause();
+    return { feed, load };
+  }
+
+  let opened: ReturnType<typeof open> | undefined;
   return {
-    server,
-    name: `batches, ${rttMs} ms`,
+    server: server.name,
+    name,
     inFlight: 0,
     async run(seconds) {
-      using link = await startShapedLink(brokers, { mbit: 100, rttMs });
-      const relays = brokers.map(link.urlOf);
-      const mapBrokerUrl = (url: string) => (relays.includes(url) ? url : link.urlOf(url));
-      await using danube = connectClient({ brokers: relays, mapBrokerUrl });
-      const topic = uniqueTopic();
-      const feed = await feeder.feed(topic, 1);
-      const subscription = await danube.subscribe({ topic, subscription: "bench" });
+      opened ??= open();
+      const { feed, load } = await opened;
       feed.start();
-      return await measure(startConsuming(subscription, feed, connectClient === connect, readBatches), seconds);
+      return measure({ acknowledged: load.acknowledged, stop: feed.pause }, seconds);
     },
   };
-}
-
-async function readMessages(subscription: Subscription, handle: (message: Message) => void): Promise<void> {
-  for await (const message of subscription) {
-    handle(message);
-  }
-}
-
-async function readBatches(subscription: Subscription, handle: (message: Message) => void): Promise<void> {
-  for await (const batch of subscription.batches()) {
-    batch.forEach(handle);
-  }
 }
 
 /** With `expectsIds`, fails if the messages have spared the consumer the cost of deduplication. */
-function startConsuming(subscription: Subscription, feed: Feed, expectsIds: boolean, read = readMessages): Load {
+function startConsuming(subscription: Subscription, read: Reader, expectsIds: boolean, onAck = () => {}): Load {
   let acknowledged = 0;
   let bytes = 0;
   let lastId = "";
@@ -96,7 +105,7 @@ function startConsuming(subscription: Subscription, feed: Feed, expectsIds: bool
     bytes += message.payload.length;
     lastId = message.id;
     acknowledged++;
-    feed.recordAck();
+    onAck();
   });
   // stop() reports the error. Until then, prevent an unhandled rejection.
   ended.catch(() => {});
@@ -104,7 +113,6 @@ function startConsuming(subscription: Subscription, feed: Feed, expectsIds: bool
     acknowledged: () => acknowledged,
     async stop() {
       await subscription.close();
-      feed.end();
       await ended;
       if (bytes < acknowledged * payload.length) {
         throw new Error(`unexpected payload size: received ${bytes} bytes in ${acknowledged} messages`);

@@ -9,8 +9,10 @@ export const maxBatchesAhead = 6;
 
 /** Controls the publishing to one topic. */
 export interface Feed {
-  /** Starts publishing, once the consumer has subscribed. */
+  /** Starts or resumes publishing, once the consumer has subscribed. */
   start(): void;
+  /** Resolves when all requested messages have been acknowledged. */
+  pause(): Promise<void>;
   /** Records an acknowledged message. */
   recordAck(): void;
   end(): void;
@@ -50,13 +52,24 @@ export async function startFeeder(brokers: readonly string[], checkout: string):
 }
 
 function createFeed(socket: Socket): Feed {
-  let count = 0;
-  const batchRequest = new Uint8Array(1);
+  let outstanding = 0;
+  let onDrained: (() => void) | undefined;
+  function request(batches: number): void {
+    outstanding += batches * batchSize;
+    socket.write(new Uint8Array(batches));
+  }
   return {
-    start: () => void socket.write(new Uint8Array(maxBatchesAhead)),
+    start() {
+      onDrained = undefined;
+      request(maxBatchesAhead);
+    },
+    pause: () => new Promise((resolve) => (onDrained = resolve)),
     recordAck() {
-      if (++count % batchSize === 0) {
-        socket.write(batchRequest);
+      outstanding--;
+      if (outstanding === 0) {
+        onDrained?.();
+      } else if (!onDrained && outstanding % batchSize === 0) {
+        request(1);
       }
     },
     end: () => void socket.destroy(),

@@ -4,8 +4,8 @@
 //   npm run bench                 rates: messages per second, and client CPU time per message
 //   npm run bench -- rust         send rates compared with the Rust client, round by round
 //   npm run bench -- consume      messages received and acknowledged per second, compared with the Rust client and
-//                                 nats.js; also `run`, batches at a round trip of 20 ms, and the latency from send to
-//                                 the handler
+//                                 nats.js; also `run`, a round trip of 20 ms, and the latency from send to the handler;
+//                                 the rows at 20 ms need brokers on 127.0.0.1 with five-digit ports
 //   npm run bench -- request      request/reply, compared with a single send and its delivery, and with nats.js
 //   npm run bench -- wan          send rates on links of 1, 8 and 100 Mbit/s with messages of 1, 32 and 512 KiB, compared
 //                                 with h2load; then imports with each order, compared with --against;
@@ -87,7 +87,7 @@
 //
 // Consumers read reliable topics through a shared subscription, using the basic loop of each client. A separate process
 // publishes while fewer than 192 messages are in flight, so that no backlog builds up.
-// The broker's window (10, until this client enlarges it to 127) determines the bottleneck. The plain server has a
+// The broker's window is 10, and this client enlarges it to 127 during the uncounted round. The plain server has a
 // window of 1,000 and sends as fast as messages are acknowledged. If nats-server is installed, that row is compared
 // with nats.js, which reads an in-memory stream and acknowledges each message. Latency is measured with one message in
 // flight. With --against, each checkout consumes the messages of its own default producer.

@@ -1,4 +1,5 @@
 import { run } from "../scripts/run.ts";
+import type { Consumption } from "./consumer-rows.ts";
 import { batchSize, type Feeder, maxBatchesAhead } from "./feed.ts";
 import type { Measurement, Row } from "./row.ts";
 import type { Server } from "./servers.ts";
@@ -11,12 +12,17 @@ export interface Latency {
 }
 
 /** A row that consumes a topic with the Rust client. `path` is the rust-consumer executable. */
-export function rustConsumerRow(path: string, server: Server, name: string, feeder: Feeder, partitions: number): Row {
-  const [url = ""] = server.brokers;
+export function rustConsumerRow(
+  path: string,
+  server: Server,
+  { name, partitions, link }: Consumption,
+  feeder: Feeder,
+): Row {
+  const [url = ""] = link ? server.brokers.map(link.urlOf) : server.brokers;
   const feedArgs = [String(partitions), feeder.address, String(batchSize), String(maxBatchesAhead)];
   return {
     server: server.name,
-    name,
+    name: `rust client, ${name}`,
     inFlight: 0,
     run: (seconds) => runAndParse<Measurement>(path, ["rate", url, uniqueTopic(), ...feedArgs, String(seconds)]),
   };

@@ -6,6 +6,11 @@ export interface LinkProfile {
   /** Bandwidth of each direction, in Mbit/s. */
   mbit: number;
   rttMs: number;
+  /**
+   * Replaces the brokers' addresses in their responses with those of the relays, for a client that cannot map them. The
+   * brokers' ports must have five digits, as the relays' do, because a response cannot change its length.
+   */
+  advertisesRelays?: boolean;
 }
 
 /** TCP relays in front of brokers. Their connections share one link. */
@@ -30,21 +35,38 @@ export async function startShapedLink(brokers: readonly string[], profile: LinkP
         sockets.add(socket);
         socket.setNoDelay(true).on("error", () => {});
       }
+      if (profile.advertisesRelays) {
+        broker.on("data", advertiseRelays);
+      }
       up(client, broker);
       down(broker, client);
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     servers.set(`${hostname}:${port}`, server);
   }
-  return {
-    urlOf(broker) {
-      const { host } = new URL(broker);
-      const server = servers.get(host);
-      if (!server) {
-        throw new Error(`no relay for ${host}; list all brokers in DANUBE_TEST_URL, as they advertise themselves`);
+
+  function relayOf(host: string): string {
+    const server = servers.get(host);
+    if (!server) {
+      throw new Error(`no relay for ${host}; list all brokers in DANUBE_TEST_URL, as they advertise themselves`);
+    }
+    return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+
+  function advertiseRelays(chunk: Buffer): void {
+    for (const host of servers.keys()) {
+      const relay = relayOf(host);
+      for (let at = chunk.indexOf(host); at >= 0; at = chunk.indexOf(host, at + 1)) {
+        if (relay.length !== host.length) {
+          throw new Error(`cannot replace ${host} with ${relay}; run the brokers on 127.0.0.1, with five-digit ports`);
+        }
+        chunk.write(relay, at);
       }
-      return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    },
+    }
+  }
+
+  return {
+    urlOf: (broker) => `http://${relayOf(new URL(broker).host)}`,
     [Symbol.dispose]() {
       for (const server of servers.values()) {
         server.close();

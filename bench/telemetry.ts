@@ -12,8 +12,8 @@ import {
 } from "@opentelemetry/sdk-trace";
 import { connect, type Producer, type Telemetry } from "../src/entries/main.ts";
 import { openTelemetry } from "../src/entries/otel.ts";
-import { consumerRow } from "./consumer-rows.ts";
-import { type Feeder, startFeeder } from "./feed.ts";
+import { fedRow, type Side } from "./consumer-rows.ts";
+import { startFeeder } from "./feed.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import { measure, type Row } from "./row.ts";
 import { type Server, withBroker } from "./servers.ts";
@@ -60,10 +60,11 @@ export async function benchTelemetry({ rounds, seconds, json }: RunSettings & { 
   ];
   await withBroker(async (server) => {
     using feeder = await startFeeder(server.brokers, ".");
+    await using resources = new AsyncDisposableStack();
     const runInfo = { ...getRunInfo({ rounds, seconds }), server: server.description };
     const rows = variants.flatMap(([name, telemetry]) => [
       publishRow(server, name, telemetry),
-      consumeRow(server, name, telemetry, feeder),
+      consumeRow(server, name, { feeder, connect: () => connect({ brokers: server.brokers, telemetry }) }, resources),
     ]);
     const measurements = await runRounds(rows, rounds, seconds);
     const result = rows.map(({ name }, i) => ({
@@ -98,5 +99,6 @@ function publishRow({ name: server, brokers }: Server, name: string, telemetry: 
   };
 }
 
-const consumeRow = (server: Server, name: string, telemetry: Telemetry | undefined, feeder: Feeder): Row =>
-  consumerRow(server, `consume, ${name}`, feeder, 1, () => connect({ brokers: server.brokers, telemetry }));
+function consumeRow(server: Server, name: string, side: Side, resources: AsyncDisposableStack): Row {
+  return fedRow(server, { name: `consume, ${name}`, partitions: 1, reader: "loop" }, side, resources);
+}
