@@ -13,6 +13,7 @@ export interface LinkedList<T> extends Iterable<T> {
   add(item: T): void;
   /** Removes an item. Returns whether it was in the list. */
   delete(item: T): boolean;
+  has(item: T): boolean;
   oldest(): T | undefined;
   size(): number;
 }
@@ -22,7 +23,10 @@ export function createLinkedList<T extends LinkedItem<T>>(): LinkedList<T> {
   let newest: T | undefined;
   let size = 0;
 
+  const has = (item: T) => item.older !== undefined || oldest === item;
+
   return {
+    has,
     add(item) {
       item.older = newest;
       if (newest) {
@@ -35,7 +39,7 @@ export function createLinkedList<T extends LinkedItem<T>>(): LinkedList<T> {
     },
     delete(item) {
       const { older, newer } = item;
-      if (!older && oldest !== item) {
+      if (!has(item)) {
         return false;
       }
       if (older) {

@@ -19,14 +19,23 @@ export class Workload {
   }
 
   /**
-   * Returns the messages that have never been started, because the reader is busy. Without a reader, the application may
-   * be about to start one. A message that waits only for its key stays too, because its replica has free slots.
+   * Whether a message has never been started, because the reader is busy. Without a reader, the application may be about
+   * to start one. A message that waits only for its key stays too, because its replica has free slots.
    */
-  waiting(): Delivery[] {
+  isWaiting(delivery: Delivery): boolean {
     const info = this.#source.reader()?.info;
-    const waitingForKey = new Set(info?.waitingForKey?.().filter(({ message }) => message.routingKey));
-    const waiting = info ? [...(info.waiting?.() ?? []), ...this.#source.queue.toArray()] : [];
-    return waiting.filter((delivery) => delivery.attempts === 0 && !delivery.isHandled && !waitingForKey.has(delivery));
+    if (!info || delivery.attempts > 0 || delivery.isHandled) {
+      return false;
+    }
+    return info.isWaiting?.(delivery)
+      ? !(delivery.message.routingKey && this.hasSlotForKey())
+      : this.#source.queue.has(delivery);
+  }
+
+  /** Returns the waiting messages of all partitions. */
+  waiting(): Delivery[] {
+    const taken = this.#source.reader()?.info.waiting?.() ?? [];
+    return [...taken, ...this.#source.queue.toArray()].filter((delivery) => this.isWaiting(delivery));
   }
 
   /** Frees the places that `run` keeps for lost messages, because these will not return soon. */

@@ -148,9 +148,9 @@ export class HandBack {
 
   /** The partition's messages that wait for a handler, and that the broker has assigned to this session. */
   #waiting(ledger: Ledger): Delivery[] {
-    return this.#workload
-      .waiting()
-      .filter((delivery) => delivery.source === ledger && delivery.source.expectsAck(delivery))
+    return ledger
+      .currentDeliveries()
+      .filter((delivery) => this.#workload.isWaiting(delivery) && delivery.source.expectsAck(delivery))
       .sort((a, b) => offsetOf(a.message) - offsetOf(b.message));
   }
 
