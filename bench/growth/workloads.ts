@@ -180,13 +180,13 @@ export const workloads: readonly Workload[] = [
   },
   {
     name: "partitions: send",
-    size: 64,
+    size: 8,
     unit: "partitions",
     prepare: sending((partitions) => ({ messages: 10 * partitions, partitions })),
   },
   {
     name: "partitions: consume",
-    size: 64,
+    size: 8,
     unit: "partitions",
     prepare: draining((partitions) => ({ messages: 10 * partitions, partitions })),
   },
@@ -223,12 +223,12 @@ export const workloads: readonly Workload[] = [
     name: "large messages: send",
     size: 50,
     unit: "kB",
-    prepare: sending((kilobytes) => ({ messages: 300, kilobytes })),
+    prepare: sending((kilobytes) => ({ messages: 200, kilobytes })),
   },
   {
     name: "large messages: consume",
     size: 50,
     unit: "kB",
-    prepare: draining((kilobytes) => ({ messages: 300, kilobytes })),
+    prepare: draining((kilobytes) => ({ messages: 200, kilobytes })),
   },
 ];
