@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import process from "node:process";
 import { withoutPartition } from "../../src/cluster/names/topic-name.ts";
 import type { Danube } from "../../src/entries/main.ts";
-import { heldBytesNow } from "../../test/support/held-bytes.ts";
+import { heldBytes, heldBytesNow } from "../../test/support/held-bytes.ts";
 import { entryOf } from "../checkout.ts";
 import { type Context, type Workload, workloads } from "./workloads.ts";
 
@@ -65,7 +65,7 @@ async function measureTime(run: () => Promise<unknown>): Promise<Cost> {
 
 /** Returns the peak of the memory that `run` keeps alive. The samples get rarer, so that a long run can finish. */
 async function measureMemory(run: () => Promise<unknown>): Promise<number> {
-  const before = heldBytesNow();
+  const before = await heldBytes();
   let peak = before;
   let timer: NodeJS.Timeout | undefined;
   function sample(intervalMs: number): void {
