@@ -58,7 +58,11 @@ async function measureWorkload(workload: Workload, brokers: string[], settings: 
   });
   const rounds = await runRounds(runs, settings.rounds, 0);
   const bytes: number[] = [];
-  for (const { measureMemory } of runs) {
+  for (const [i, { measureMemory }] of runs.entries()) {
+    // A process's first figure is unreliable, because its collections still free what the timed runs have left.
+    if (i % factors.length === 0) {
+      await measureMemory();
+    }
     bytes.push(await measureMemory());
   }
   return roots.map((_, side) => {
