@@ -12,9 +12,9 @@ use std::{
 };
 
 use danube::{
-    AckRequest, AckResponse, ConsumerRequest, ConsumerResponse, HealthCheckRequest, HealthCheckResponse,
-    MessageResponse, MsgId, ProducerRequest, ProducerResponse, ReceiveRequest, StreamMessage, TopicLookupRequest,
-    TopicLookupResponse, TopicPartitionsResponse,
+    AckRequest, AckResponse, CloseConsumerRequest, CloseConsumerResponse, ConsumerRequest, ConsumerResponse,
+    HealthCheckRequest, HealthCheckResponse, MessageResponse, MsgId, ProducerRequest, ProducerResponse, ReceiveRequest,
+    StreamMessage, TopicLookupRequest, TopicLookupResponse, TopicPartitionsResponse,
     consumer_service_server::{ConsumerService, ConsumerServiceServer},
     discovery_server::{Discovery, DiscoveryServer},
     health_check_response::ClientStatus,
@@ -151,6 +151,14 @@ impl ConsumerService for Plain {
         let AckRequest { request_id, msg_id, .. } = request.into_inner();
         self.topic(msg_id.unwrap_or_default().producer_id)?.window.add_permits(1);
         Ok(Response::new(AckResponse { request_id }))
+    }
+
+    /// The client refuses a server without this call, as an older broker.
+    async fn close_consumer(
+        &self,
+        request: Request<CloseConsumerRequest>,
+    ) -> Result<Response<CloseConsumerResponse>, Status> {
+        Ok(Response::new(CloseConsumerResponse { request_id: request.into_inner().request_id }))
     }
 }
 
