@@ -8,7 +8,6 @@ import type { AdminCalls } from "./calls.ts";
 import { metadataStoreFailure } from "./errors.ts";
 import { listVisibleTopics, selectPartitions, topicNotFoundError } from "./find-topics.ts";
 import { retryWhile } from "./retry-while.ts";
-import { writeEach } from "./write-each.ts";
 
 const { getSubscriptionDispatchConfig, setSubscriptionDispatchConfig } = TopicAdmin.method;
 
@@ -44,10 +43,10 @@ export function createWindowMethods(calls: AdminCalls): Pick<AdminSubscriptions,
       if (parts[0].dispatch !== "reliable") {
         throw new DanubeError("DISPATCH_MISMATCH", `${topic} is non-reliable, so its subscriptions have no window`);
       }
-      await writeEach(parts, ({ topic: name }) => {
+      for (const { topic: name } of parts) {
         const request = { topic: name, subscription, dispatchConfig: { maxUnackedMessages: size } };
-        return retryWhile(metadataStoreFailure, () => calls.call(setSubscriptionDispatchConfig, request, name));
-      });
+        await retryWhile(metadataStoreFailure, () => calls.call(setSubscriptionDispatchConfig, request, name));
+      }
     },
   };
 }

@@ -1,10 +1,9 @@
 import type { Admin, FailurePolicy } from "../../admin/admin.ts";
+import { partitionReadsOf } from "../../admin/partition-reads.ts";
 import { resolvePolicy } from "../../admin/subscriptions.ts";
-import { writeEach } from "../../admin/write-each.ts";
 import { type Intent, redeliveriesOfIntents } from "../../cluster/topics/dispatch.ts";
 import { deadLetterTopicOfIntent } from "../../consumer/dead-letters/letter-topic.ts";
 import type { DesiredTopic } from "./inspect-topic.ts";
-import { partitionReadsOf } from "./partition-reads.ts";
 
 /** With the brokers' own policy, a subscription stalls when a message is delivered six times. */
 const defaultPolicy: Partial<FailurePolicy> = { ackTimeoutMs: 600_000, maxRedeliveryCount: 1_000_000 };
@@ -20,11 +19,10 @@ export async function setMissingPolicies(admin: Admin, { topic, intent, subscrip
     const policies = stored.map((policy) => (policy && !intent && isBrokerDefault(policy) ? undefined : policy));
     const policy = policies[0] ?? initialPolicy(intent, first);
     const isPerPartition = policy.deadLetterTopic === deadLetterTopicOfIntent(intent, first);
-    const missing = names.filter((_, i) => !policies[i]);
-    await writeEach(missing, (name) => {
+    for (const name of names.filter((_, i) => !policies[i])) {
       const deadLetterTopic = isPerPartition ? deadLetterTopicOfIntent(intent, name) : policy.deadLetterTopic;
-      return admin.subscriptions.setFailurePolicy(name, subscription, { ...policy, deadLetterTopic });
-    });
+      await admin.subscriptions.setFailurePolicy(name, subscription, { ...policy, deadLetterTopic });
+    }
   }
 
   for (const { name } of subscriptions) {

@@ -1,6 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
+import { partitionReadsOf } from "../../admin/partition-reads.ts";
 import type { DesiredTopic } from "./inspect-topic.ts";
-import { partitionReadsOf } from "./partition-reads.ts";
 
 /** Gives each partition the windows that the definition specifies. Returns the subscriptions whose window has changed. */
 export async function setWindows(admin: Admin, { topic, windows }: DesiredTopic): Promise<string[]> {

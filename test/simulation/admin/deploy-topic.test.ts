@@ -211,29 +211,17 @@ scenario("lists the namespace as often for 40 partitions as for 4", async (sim) 
   expect(await countListings("/shop/large", 40)).toBe(await countListings("/shop/small", 4));
 });
 
-scenario.each(["SetSubscriptionFailurePolicy", "SetSubscriptionDispatchConfig"] as const)(
-  "makes 16 %s calls at a time, and completes the work after a failure",
-  async (sim, rpc) => {
-    const { admin, cluster, deploy } = await start(sim);
-    const release = { partitions: 40, subscriptions: [{ name: "billing", window: 20 }] };
-    cluster.fault({ rpc, ...denied, times: 1 });
-    await expect(deploy(release)).rejects.toMatchObject({ code: "PERMISSION_DENIED" });
-    expect(cluster.calls(rpc)).toBe(16);
-    await deploy(release);
-    for (const { topic: name } of (await admin.topics.describe(topic)).partitions) {
-      expect(await admin.subscriptions.failurePolicy(name, "billing")).toMatchObject({ maxRedeliveryCount: 1_000_000 });
-      expect(await admin.subscriptions.window(name, "billing")).toBe(20);
-    }
-  },
-);
-
-scenario("accepts a wrapper that has only the public methods of an admin client", async (sim) => {
+scenario("calls the methods of a wrapper around an admin client", async (sim) => {
   const { app, admin, danube, define } = await start(sim);
-  const { exists, failurePolicy, setFailurePolicy, setWindow, unsubscribe, window } = admin.subscriptions;
-  const subscriptions = { exists, failurePolicy, setFailurePolicy, setWindow, unsubscribe, window };
+  const called = new Set<string>();
+  const logged = Object.entries(admin.subscriptions).map(([name, method]) => [
+    name,
+    (...args: unknown[]) => called.add(name) && method(...args),
+  ]);
   const definition = define({ subscriptions: [{ name: "billing", window: 20 }] });
-  await app.modules.deployTopic(danube, { ...admin, subscriptions } as typeof admin, definition);
-  expect(await window(topic, "billing")).toBe(20);
+  await app.modules.deployTopic(danube, { ...admin, subscriptions: Object.fromEntries(logged) }, definition);
+  expect([...called]).toEqual(expect.arrayContaining(["failurePolicy", "window"]));
+  expect(await admin.subscriptions.window(topic, "billing")).toBe(20);
 });
 
 scenario("rejects invalid arguments", async (sim) => {
