@@ -179,7 +179,7 @@ export function checkEagerImports(): void {
 }
 
 /** The folders that a publisher does not need with the default transport. */
-const onDemandFolders = /^src\/(consumer|requester|client\/deployment|transport\/(connect|fetch|node))\//;
+const onDemandFolders = /^src\/(consumer|client\/deployment|transport\/(connect|fetch|node))\//;
 
 /** The files of those folders that the main entry point loads anyway. */
 const eagerExceptions = [
@@ -190,13 +190,9 @@ const eagerExceptions = [
   "src/consumer/load-consumer.ts",
   "src/consumer/options.ts",
   "src/consumer/subscribe.ts",
-  "src/requester/create-requester.ts",
-  "src/requester/load-requester.ts",
-  "src/requester/types.ts",
   "src/transport/fetch/dial-options.ts",
   // Publishers cancel tasks too.
   "src/consumer/jobs/canceled-tasks.ts",
-  "src/requester/cancel.ts",
 ];
 
 export function checkPublisherImports(): void {

@@ -1,4 +1,3 @@
-import { loadOnce } from "../lib/load-once.ts";
 import type { createTaskServices } from "./jobs/services.ts";
 import type { OpenSubscription } from "./open-subscription.ts";
 
@@ -7,14 +6,20 @@ interface ConsumerModule {
   readonly createTaskServices: typeof createTaskServices;
 }
 
+/** The loaded code. The promise is not cached, because a Worker must not await a promise from another request. */
+let loaded: ConsumerModule | undefined;
+
 /**
  * Loads the implementation of `subscribe` on demand. It makes up a third of the client's code, and publish-only scripts
  * do not need it.
  */
-export const loadConsumer: () => Promise<ConsumerModule> = /* @__PURE__ */ loadOnce(async () => {
-  const [{ OpenSubscription }, { createTaskServices }] = await Promise.all([
-    import("./open-subscription.ts"),
-    import("./jobs/services.ts"),
-  ]);
-  return { OpenSubscription, createTaskServices };
-});
+export async function loadConsumer(): Promise<ConsumerModule> {
+  if (!loaded) {
+    const [{ OpenSubscription }, { createTaskServices }] = await Promise.all([
+      import("./open-subscription.ts"),
+      import("./jobs/services.ts"),
+    ]);
+    loaded = { OpenSubscription, createTaskServices };
+  }
+  return loaded;
+}

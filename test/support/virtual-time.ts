@@ -2,9 +2,8 @@ import { vi } from "vitest";
 // The client loads these on demand. That is real I/O, which virtual time would not wait for.
 import "../../src/transport/connect/translate.ts";
 import { loadConsumer } from "../../src/consumer/load-consumer.ts";
-import { loadRequester } from "../../src/requester/load-requester.ts";
 
-await Promise.all([loadConsumer(), loadRequester()]);
+await loadConsumer();
 
 export interface VirtualTime {
   /** Advances the clock by `ms`, flushing microtasks between timers. */
