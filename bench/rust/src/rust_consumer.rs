@@ -67,6 +67,10 @@ async fn rate(
         }
         Ok::<_, Failure>(())
     });
+    // The stream opens in the background, and a new topic's first write can outlast the warm-up.
+    while acknowledged.load(Relaxed) == 0 && !reading.is_finished() {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
     let figures = measure(&acknowledged, seconds).await;
     if reading.is_finished() {
         reading.await??;
