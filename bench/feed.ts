@@ -8,7 +8,7 @@ export const batchSize = 32;
 export const maxBatchesAhead = 6;
 
 /** Controls the publishing to one topic. */
-export interface Feed {
+interface Feed {
   /** Starts or resumes publishing, once the consumer has subscribed. */
   start(): void;
   /** Resolves when all requested messages have been acknowledged. */

@@ -191,6 +191,8 @@ const eagerExceptions = [
   "src/consumer/options.ts",
   "src/consumer/subscribe.ts",
   "src/transport/fetch/dial-options.ts",
+  // Requesters, which load at the start, delete their reply subscription.
+  "src/consumer/provisioning/delete-subscription.ts",
   // Publishers cancel tasks too.
   "src/consumer/jobs/canceled-tasks.ts",
 ];

@@ -41,7 +41,7 @@ const checks: Record<string, () => Promise<void> | void> = {
   "imports respect the order of the architecture layers": checkLayers,
   "src/ has no import cycles": checkNoCycles,
   "the main entry point does not load heavy codecs eagerly": checkEagerImports,
-  "the main entry point loads consumers, requesters and other transports on demand": checkPublisherImports,
+  "the main entry point loads consumers and other transports on demand": checkPublisherImports,
   "the Workers and browser entry points export the same names as the main entry point": checkEntryPoints,
   ...Object.fromEntries(bundles.map((bundle) => [titleOf(bundle), () => checkSize(bundle)])),
   "the reports in api/ match the public types": () => runCommand("node", ["scripts/api-report.ts", "check"]),

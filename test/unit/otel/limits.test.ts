@@ -76,7 +76,7 @@ test.for(["topic", "url"])("caches attributes, but not for every %s", (varied) =
     url: "http://a:1",
     attributes: {},
   };
-  const acknowledge = (i: number) => telemetry.acknowledging({ ...message, [varied]: `name-${i}` })(undefined);
+  const acknowledge = (i: number) => telemetry.acknowledging?.({ ...message, [varied]: `name-${i}` })(undefined);
   for (const i of [0, ...range(maxSeries + 1), 0]) {
     acknowledge(i);
   }
