@@ -11,7 +11,7 @@ import { type Load, payload, uniqueTopic } from "./workloads.ts";
 export interface Consumption {
   name: string;
   partitions: number;
-  reader: keyof typeof readers;
+  reader: "loop" | "batches" | "run";
   /** The link between the consumer and the brokers. Default: a direct connection. */
   link?: ShapedLink;
 }
@@ -24,7 +24,7 @@ export interface Side {
 
 type Reader = (subscription: Subscription, handle: (message: Message) => void) => Promise<unknown>;
 
-const readers = {
+const readers: Record<Consumption["reader"], Reader> = {
   async loop(subscription, handle) {
     for await (const message of subscription) {
       handle(message);
@@ -36,7 +36,7 @@ const readers = {
     }
   },
   run: (subscription, handle) => subscription.run(handle),
-} satisfies Record<string, Reader>;
+};
 
 /** The `message.id` of a message that carries a generated ID. */
 const generatedIdPattern = /^[0-9a-f]{16}-\d+$/;
