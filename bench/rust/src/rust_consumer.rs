@@ -68,7 +68,11 @@ async fn rate(
         Ok::<_, Failure>(())
     });
     // The stream opens in the background, and a new topic's first write can outlast the warm-up.
+    let deadline = Instant::now() + Duration::from_secs(5);
     while acknowledged.load(Relaxed) == 0 && !reading.is_finished() {
+        if Instant::now() > deadline {
+            return Err(format!("the broker has delivered no message of {topic} for 5 s").into());
+        }
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     let figures = measure(&acknowledged, seconds).await;
