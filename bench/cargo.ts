@@ -39,3 +39,12 @@ export async function cargoBuild(program: string, features: readonly string[] = 
   const outputTail = output.trimEnd().split("\n").slice(-12).join("\n");
   return code === 0 ? { path } : { missing: `the build failed:\n${outputTail}` };
 }
+
+/** Runs a program of the Rust client, and returns the JSON that it prints. */
+export async function runAndParse<F>(path: string, args: string[]): Promise<F> {
+  const { code, output } = await run(path, args);
+  if (code !== 0) {
+    throw new Error(`the Rust client exited with code ${code}:\n${output}`);
+  }
+  return JSON.parse(output) as F;
+}

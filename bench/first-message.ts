@@ -1,7 +1,6 @@
-import { run } from "../scripts/run.ts";
 import { connect, type Dispatch } from "../src/entries/main.ts";
 import { now } from "../src/lib/time.ts";
-import { cargoBuild } from "./cargo.ts";
+import { cargoBuild, runAndParse } from "./cargo.ts";
 import { formatRunInfo, getRunInfo, runRounds } from "./rounds.ts";
 import { withBroker } from "./servers.ts";
 import { median } from "./table.ts";
@@ -75,9 +74,6 @@ async function timeThisClient(seed: string, topic: NewTopic): Promise<number> {
 
 async function timeRustClient(path: string, seed: string, topic: NewTopic): Promise<number> {
   const { dispatch = "non-reliable", partitions = 0 } = topic;
-  const { code, output } = await run(path, ["first", seed, uniqueTopic(), dispatch, String(partitions)]);
-  if (code !== 0) {
-    throw new Error(`the Rust client exited with code ${code}:\n${output}`);
-  }
-  return (JSON.parse(output) as { milliseconds: number }).milliseconds;
+  const args = ["first", seed, uniqueTopic(), dispatch, String(partitions)];
+  return (await runAndParse<{ milliseconds: number }>(path, args)).milliseconds;
 }

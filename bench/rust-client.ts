@@ -1,6 +1,5 @@
-import { run } from "../scripts/run.ts";
 import type { TransportName } from "../src/entries/main.ts";
-import { cargoBuild } from "./cargo.ts";
+import { cargoBuild, runAndParse } from "./cargo.ts";
 import { clientRows } from "./client-rows.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import type { Measurement, Row } from "./row.ts";
@@ -71,7 +70,7 @@ function createPairs(server: Server, path: string, { transports, rows }: RustCom
     server: server.name,
     name: `rust client, ${name}`,
     inFlight: producers,
-    run: (seconds) => runRustClient(path, url, producers, seconds),
+    run: (seconds) => runAndParse(path, ["rate", url, String(producers), String(seconds), String(payload.length)]),
   });
   const [concurrent, sequential] = [createRustRow("64 producers", 64), createRustRow("each awaited", 1)];
   return transports.flatMap((transport) =>
@@ -84,14 +83,6 @@ function createPairs(server: Server, path: string, { transports, rows }: RustCom
         return rustRow ? [{ ours, theirs: rustRow }] : [];
       }),
   );
-}
-
-async function runRustClient(path: string, url: string, producers: number, seconds: number): Promise<Measurement> {
-  const { code, output } = await run(path, ["rate", url, String(producers), String(seconds), String(payload.length)]);
-  if (code !== 0) {
-    throw new Error(`the Rust client exited with code ${code}:\n${output}`);
-  }
-  return JSON.parse(output) as Measurement;
 }
 
 function formatResult({ name }: Row, { perSecond, cpuMicros }: Measurement): string {

@@ -1,4 +1,4 @@
-import { run } from "../scripts/run.ts";
+import { runAndParse } from "./cargo.ts";
 import type { Consumption } from "./consumer-rows.ts";
 import { batchSize, type Feeder, maxBatchesAhead } from "./feed.ts";
 import type { Measurement, Row } from "./row.ts";
@@ -30,12 +30,4 @@ export function rustConsumerRow(
 
 export function measureRustLatency(path: string, { brokers: [url = ""] }: Server, seconds: number): Promise<Latency> {
   return runAndParse(path, ["latency", url, uniqueTopic(), String(seconds), String(payload.length)]);
-}
-
-async function runAndParse<F>(path: string, args: string[]): Promise<F> {
-  const { code, output } = await run(path, args);
-  if (code !== 0) {
-    throw new Error(`the Rust client exited with code ${code}:\n${output}`);
-  }
-  return JSON.parse(output) as F;
 }
