@@ -31,14 +31,14 @@ export function holdForConsumers(failover: Failover, sender: HeldSender, options
  *
  * Only the result is shared, because a request of a Worker cannot wait for another.
  *
- * @param afterNextAck Registers a callback for the next acknowledgement.
+ * @param afterNextAck Registers a callback for the next acknowledgement, which returns the hold from then on.
  */
 export function holdForSubscriptions(
   cluster: Cluster,
   arrival: Arrival,
   sender: HeldSender,
   options: HoldOptions,
-  afterNextAck: (callback: () => void) => void,
+  afterNextAck: (callback: () => FailoverHold) => void,
 ): FailoverHold {
   const { kind, outageMs, recoveredAt } = arrival;
   const waitMs = kind === "move" ? Math.min(Math.max(outageMs, minConsumerWaitMs), options.failoverHoldMs) : 0;
@@ -53,7 +53,12 @@ export function holdForSubscriptions(
   const loading = prepareOwner(cluster, arrival, options, remainingMs, signal).then(({ areAllLoaded, finish }) => {
     end();
     if (finish) {
-      afterNextAck(() => cluster.brokers.keepOpenUntil(finishInTime(cluster, finish)));
+      afterNextAck(() => {
+        // A cursor can be located only in a log that does not grow meanwhile, and further messages would overtake it.
+        const nextHold = new FailoverHold(arrival, sender, now() + options.failoverHoldMs);
+        cluster.brokers.keepOpenUntil(finishInTime(cluster, finish).then(() => nextHold.endAt(endsAt())));
+        return nextHold;
+      });
     }
     if (!cluster.closed.aborted) {
       arrival.loaded ??= areAllLoaded ? "all" : "some";

@@ -1,6 +1,6 @@
 // The two ways in which a producer can prove that a cursor is ahead of the log; see cursor-repair.ts.
 
-import type { Arrival } from "../../cluster/routing/failovers.ts";
+import type { Arrival, IdleSubscriptions } from "../../cluster/routing/failovers.ts";
 import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../provisioning/cursors/cursor-calls.ts";
 
 /** The time of an export is rounded down to the second, so a handover can seem to precede its last message. */
@@ -9,15 +9,8 @@ const exportTimeErrorMs = 1_000;
 const maxSendDelayMs = 60_000;
 /** A consumer that comes and goes also moves a cursor past a new message, so only a short absence is evidence. */
 const maxIdleAgeMs = 3_000;
-
-/** Subscriptions that had neither a consumer nor a backlog before the first send. */
-export interface IdleSubscriptions {
-  readonly names: readonly string[];
-  /** The end of the log at that time. */
-  readonly end: number;
-  /** The Unix time, because the monotonic clock can stop while a process is suspended. */
-  readonly at: number;
-}
+/** Outlasts the messages that were in flight when the producers began to wait for their checks. */
+const maxCursorReads = 5;
 
 /** Whether nothing has been written since the last export, as after a failover that has lost the rest of the log. */
 export async function endsAtExport(calls: CursorCalls): Promise<boolean> {
@@ -37,7 +30,8 @@ export function hasUnexported(
  * Repairs cursors before the first send, if the log lacks a message that the former owner has acknowledged. A consumer
  * may be connected, so a cursor is only moved to the end of the log, and only from there or beyond.
  *
- * @param exists Whether a subscription is known to exist. A seek would create one that has only a failure policy.
+ * @param exists Whether a subscription is known to exist. Brokers truncate the names that they list, and a seek
+ * would create a subscription with such a name.
  * @returns The subscriptions that were moved, or `undefined` if the producer may not read the log.
  */
 export async function repairBeforeSending(
@@ -45,7 +39,7 @@ export async function repairBeforeSending(
   { acknowledged }: Arrival,
   exported: ExportedLog | undefined,
   names: readonly string[],
-  exists: (name: string) => boolean,
+  exists: (name: string) => Promise<boolean>,
 ): Promise<string[] | undefined> {
   const range = acknowledged && (await calls.range());
   const end = range && endOf(range, exported);
@@ -62,12 +56,17 @@ export async function repairBeforeSending(
         : (range.lastAt ?? publishTime) + maxSendDelayMs < publishTime;
   return filterAsync(isLost ? names : [], async (name) => {
     const diagnosis = await calls.diagnose(name);
-    const isKnown = diagnosis && (end > 0 || diagnosis.consumers > 0 || exists(name));
+    const isKnown = diagnosis && (end > 0 || diagnosis.consumers > 0 || (await exists(name)));
     return isKnown && (await isAtOrPastEnd(calls, diagnosis, end, exported)) && calls.seek(name, end);
   });
 }
 
-/** Call directly before the first send. Resolves with `undefined` if no subscription needs `repairAfterSending`. */
+/** Whether a finding of `findIdle` leaves enough time for a send and `repairAfterSending`. */
+export function isFresh(idle: IdleSubscriptions): boolean {
+  return Date.now() - idle.at < maxIdleAgeMs / 3;
+}
+
+/** Call shortly before the first send. Resolves with `undefined` if no subscription needs `repairAfterSending`. */
 export async function findIdle(
   calls: CursorCalls,
   exported: ExportedLog | undefined,
@@ -106,11 +105,7 @@ export async function repairAfterSending(
 
   const skipping: string[] = [];
   const moved = await filterAsync(range && range.end > idle.end ? idle.names : [], async (name) => {
-    async function isAhead(): Promise<boolean> {
-      const { status, consumers = 1, backlog = 0 } = (await calls.diagnose(name)) ?? {};
-      const isStillIdle = status !== "subscription_not_found" && consumers === 0 && Date.now() - idle.at < maxIdleAgeMs;
-      return isStillIdle && (range?.end ?? 0) - backlog > idle.end;
-    }
+    const isAhead = () => isPastIdleEnd(calls, idle, name, range?.end ?? 0);
     if (!(await isAhead())) {
       return false;
     }
@@ -127,6 +122,33 @@ export async function repairAfterSending(
     return hasMoved;
   });
   return { moved, skipping, start: (await target)?.start ?? idle.end };
+}
+
+/**
+ * Whether a subscription that is still idle has its cursor past `idle.end`. The cursor is the end of the log less the
+ * backlog, so it seems smaller than it is if the log has grown since `knownEnd` was read.
+ */
+async function isPastIdleEnd(
+  calls: CursorCalls,
+  idle: IdleSubscriptions,
+  name: string,
+  knownEnd: number,
+): Promise<boolean> {
+  for (let read = 1, end = knownEnd; read <= maxCursorReads; read++) {
+    const { status, consumers = 1, backlog = 0 } = (await calls.diagnose(name)) ?? {};
+    if (status === "subscription_not_found" || consumers > 0 || Date.now() - idle.at >= maxIdleAgeMs) {
+      return false;
+    }
+    if (end - backlog > idle.end) {
+      return true;
+    }
+    const latestEnd = (await calls.range())?.end ?? end;
+    if (latestEnd <= end) {
+      return false;
+    }
+    end = latestEnd;
+  }
+  return false;
 }
 
 async function filterAsync(

@@ -6,7 +6,8 @@ import { listSubscriptions } from "../../../gen/danube_admin/danube_admin_wire.t
 import { ownerInvokerOf } from "../../admin/owner-invoker.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { callOptionalAdmin } from "../../cluster/operations/optional-admin.ts";
-import type { Arrival } from "../../cluster/routing/failovers.ts";
+import { optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
+import type { Arrival, IdleSubscriptions } from "../../cluster/routing/failovers.ts";
 import {
   attemptCheck,
   type CursorCalls,
@@ -15,12 +16,13 @@ import {
   isRecent,
   seekCommand,
 } from "../../provisioning/cursors/cursor-calls.ts";
+import { findStoredType } from "../../provisioning/stored-type.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import {
   endsAtExport,
   findIdle,
   hasUnexported,
-  type IdleSubscriptions,
+  isFresh,
   repairAfterSending,
   repairBeforeSending,
 } from "./cursor-proofs.ts";
@@ -37,13 +39,18 @@ export async function findSuspects(
   unloaded: readonly string[],
   { admin }: RepairOptions,
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<IdleSubscriptions | undefined> {
   const stored =
     unloaded.length > 0 && (await callOptionalAdmin(cluster, topic, listSubscriptions, { name: topic }, signal));
   // Without the list, only the `admin` option can find out more.
   const existing = unloaded.filter((name) => (stored ? stored.subscriptions.includes(name) : admin !== undefined));
   const calls = createCursorCalls(cluster, topic, ownerInvokerOf(admin), signal);
-  return existing.length > 0 && (await attemptCheck(() => endsAtExport(calls), signal)) ? existing : [];
+  return existing.length > 0 ? attemptCheck(() => findIdleAtExport(calls, existing), signal) : undefined;
+}
+
+/** A producer that has seen no change of owner suspects a failover only while the log looks like one. */
+async function findIdleAtExport(calls: CursorCalls, names: readonly string[]): Promise<IdleSubscriptions | undefined> {
+  return (await endsAtExport(calls)) ? findIdle(calls, undefined, names) : undefined;
 }
 
 /** Repairs the cursors of a reliable topic or partition on one new owner. No method rejects. */
@@ -62,21 +69,21 @@ export class CursorRepair {
     this.#cluster = cluster;
     this.#arrival = arrival;
     this.#options = options;
-    this.#suspects = arrival.suspects ?? [];
+    this.#suspects = arrival.suspects?.names ?? [];
   }
 
   /** Call after a change of owner, before the subscriptions are loaded, because a seek unloads them. */
   async beforeLoading(names: readonly string[], signal: AbortSignal): Promise<void> {
     const arrival = this.#arrival;
     const calls = this.#createCalls(signal);
-    const isListed = (name: string) => this.#options.subscriptions?.some((spec) => spec.name === name) === true;
+    const exists = (name: string) => this.#exists(name, signal);
     this.#exported = names.length > 0 ? await attemptCheck(calls.exported, signal) : undefined;
     const isExported = hasUnexported(arrival, this.#exported) === false;
     if (names.length === 0 || (isExported && isRecent(this.#exported))) {
       return;
     }
     // Even if this producer's messages have survived, later ones of other producers may be lost.
-    const repair = () => repairBeforeSending(calls, arrival, this.#exported, names, isListed);
+    const repair = () => repairBeforeSending(calls, arrival, this.#exported, names, exists);
     const moved = isExported ? [] : await attemptCheck(repair, signal);
     this.#isUnchecked = !moved && arrival.isOwnerLost;
     this.#suspects = names.filter((name) => !moved?.includes(name));
@@ -96,13 +103,7 @@ export class CursorRepair {
         this.#report(unattended, exported.end);
       }
     }
-    // A producer that has seen no change of owner suspects a failover only while the log looks like one.
-    const isSuspected =
-      this.#suspects.length > 0 &&
-      (this.#arrival.kind === "move" || (await attemptCheck(() => endsAtExport(calls), signal)));
-    this.#idle = isSuspected
-      ? await attemptCheck(() => findIdle(calls, this.#exported, this.#suspects), signal)
-      : undefined;
+    this.#idle = this.#suspects.length > 0 ? await attemptCheck(() => this.#findIdle(calls), signal) : undefined;
     return this.#idle !== undefined;
   }
 
@@ -112,6 +113,23 @@ export class CursorRepair {
     const { moved = [], skipping = [], start = 0 } = (await attemptCheck(repair, signal)) ?? {};
     this.#report(skipping, start);
     return moved;
+  }
+
+  async #findIdle(calls: CursorCalls): Promise<IdleSubscriptions | undefined> {
+    const { kind, suspects } = this.#arrival;
+    if (kind === "move") {
+      return findIdle(calls, this.#exported, this.#suspects);
+    }
+    // Producers that have started at the same time find the subscriptions loaded, and may have sent already.
+    return suspects && isFresh(suspects) ? suspects : findIdleAtExport(calls, this.#suspects);
+  }
+
+  async #exists(name: string, signal: AbortSignal): Promise<boolean> {
+    if (this.#options.subscriptions?.some((spec) => spec.name === name)) {
+      return true;
+    }
+    const limits = { timeoutMs: optionalTimeoutMs(), signal };
+    return ((await findStoredType(this.#cluster, this.#arrival.owner, name, limits)) ?? "missing") !== "missing";
   }
 
   #report(names: readonly string[], start: number): void {

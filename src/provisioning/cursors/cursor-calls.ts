@@ -59,11 +59,15 @@ export function createCursorCalls(
   const invoke: RpcInvoker = (rpc, request) =>
     viaAdmin
       ? awaitOptional(viaAdmin(rpc, request), optionalTimeoutMs(), signal).catch((error) => {
+          const code = isDanubeError(error) && error.code;
           // The admin client may start at the very broker whose hang has caused the failover.
-          if (isDanubeError(error) && error.code === "TIMEOUT") {
+          if (code === "TIMEOUT") {
             viaAdmin = admin?.(topic, cluster.ownership.latest(topic)?.brokerUrl);
           }
-          throw error;
+          // Behind a proxy, it may have no route to any other broker.
+          return code === "UNAVAILABLE"
+            ? direct(rpc, request).catch(() => Promise.reject(error))
+            : Promise.reject(error);
         })
       : direct(rpc, request);
   let isLocal = false;

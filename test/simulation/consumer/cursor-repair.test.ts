@@ -203,6 +203,70 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     await expectHandled(names.flatMap((name) => texts(name, 20)));
   });
 
+  scenario("a producer that starts after the failover repairs with its first message, however late", async (sim) => {
+    const { publish, consume, produce, failOver, expectHandled } = await start(sim, exported);
+    const { orders } = await consume();
+    await publish("old", 30);
+    await orders.close();
+    await failOver();
+    const { send } = await produce({ subscriptions: [billing] });
+    await sim.sleep(60_000);
+    await send("new", 5);
+    await sim.sleep(5_000);
+    await consume();
+    await expectHandled(texts("new", 5));
+  });
+
+  // The messages that follow the first one would overtake such a cursor while the producer examines it.
+  describe.each([1, 2, 4])("for a cursor that is ahead by only %i", (ahead) => {
+    scenario.each(["partition", "none"] as const)("a running producer with order %s repairs it", async (sim, order) => {
+      const { consume, produce, failOver, expectHandled } = await start(sim, exported);
+      const { orders } = await consume();
+      const { send } = await produce({ order }, sim.spawn({ rttMs: 2 }));
+      await send("old", ahead + 1);
+      await sim.sleep(1_000);
+      await orders.close();
+      await failOver();
+      await send("new", 50);
+      await sim.sleep(5_000);
+      await consume();
+      await expectHandled(texts("new", 50));
+    });
+
+    scenario.each([
+      [1, "partition"],
+      [3, "partition"],
+      [3, "none"],
+    ] as const)("%i producers with order %s that start after the failover repair it", async (sim, n, order) => {
+      const { publish, consume, produce, failOver, expectHandled } = await start(sim, exported);
+      const { orders } = await consume();
+      await publish("old", ahead + 1);
+      await sim.sleep(1_000);
+      await orders.close();
+      await failOver();
+      const names = texts("producer", n);
+      const starting = names.map((_, i) =>
+        produce({ subscriptions: [billing], order }, sim.spawn({ rttMs: 2 + 3 * i })),
+      );
+      await Promise.all((await Promise.all(starting)).map(({ send }, i) => send(`producer ${i}`, 20)));
+      await sim.sleep(5_000);
+      await consume();
+      await expectHandled(names.flatMap((name) => texts(name, 20)));
+    });
+  });
+
+  scenario("a producer repairs the cursor of a consumer that starts while the messages are held", async (sim) => {
+    const { consume, produce, failOver, expectHandled } = await start(sim, exported);
+    const { orders } = await consume();
+    const { send } = await produce();
+    await send("old", 30);
+    await sim.sleep(1_000);
+    await orders.close();
+    await failOver();
+    await Promise.all([send("new", 10), sim.sleep(200).then(() => consume())]);
+    await expectHandled(texts("new", 10));
+  });
+
   scenario("a producer repairs the cursor of a consumer that has started after the failover", async (sim) => {
     const { consume, produce, failOver, expectHandled } = await start(sim, exported);
     const { orders } = await consume();
@@ -271,6 +335,20 @@ scenario("a replica without messages leaves the first Subscribe to one that can 
   await delayed(witness.app, () => sim.sleep(2_000));
   await expectHandled(texts("new", 10));
 });
+
+scenario(
+  "a producer's repair does not create the subscription as which brokers list a name with a slash",
+  async (sim) => {
+    const { consume, produce, failOver, seeks } = await start(sim, 0);
+    await (await consume({ subscription: "audit/eu" })).orders.close();
+    const { send } = await produce();
+    await send("old", 5);
+    await failOver();
+    await send("new", 5);
+    await sim.sleep(5_000);
+    expect(seeks()).toBe(0);
+  },
+);
 
 scenario("a producer's repair neither aborts a running handler nor repeats a message", async (sim) => {
   const { cluster, produce, failOver, seeks } = await start(sim, 0);
@@ -396,6 +474,18 @@ scenario("the repair uses the admin option", async (sim) => {
   await publish("new", 3);
   await expectHandled(texts("new", 3));
   expect([calls.has("Subscribe"), calls.has("SeekSubscription")]).toEqual([true, false]);
+});
+
+scenario("the repair uses the messaging connection if the admin option reaches only the dead broker", async (sim) => {
+  const { cluster, publish, consume, failOver, expectHandled } = await start(sim, 7);
+  const app = sim.spawn();
+  const url = cluster.urls[1] as string;
+  await consume({ admin: app.connectAdmin({ url, mapBrokerUrl: () => url }) }, app);
+  await publish("old", 30);
+  await failOver();
+  await sim.sleep(5_000);
+  await publish("new", 3);
+  await expectHandled(texts("new", 3));
 });
 
 scenario.each([
