@@ -39,6 +39,8 @@ export interface ConsumerStream extends ConsumerRef {
    * stands for a consumer that keeps its messages without a call, and that `end` does not release.
    */
   pause?: "requested" | "paused" | undefined;
+  /** Whether the connection of the call has been replaced, even if a pause has ended that call. */
+  isConnectionReplaced(): boolean;
   end(result: StreamEnd): void;
 }
 
@@ -80,12 +82,17 @@ class OpenStream implements ConsumerStream, BrokerStreamListener<DeliveredMessag
   pause: ConsumerStream["pause"];
   readonly #listener: ConsumerStreamListener;
   #opening: PendingOpen | undefined;
+  #pausedCall: BrokerStream | undefined;
 
   constructor(owner: Owner, consumerId: bigint, listener: ConsumerStreamListener, opening: PendingOpen) {
     this.owner = owner;
     this.consumerId = consumerId;
     this.#listener = listener;
     this.#opening = opening;
+  }
+
+  isConnectionReplaced(): boolean {
+    return (this.call ?? this.#pausedCall)?.isConnectionReplaced() === true;
   }
 
   end(result: StreamEnd): void {
@@ -112,6 +119,7 @@ class OpenStream implements ConsumerStream, BrokerStreamListener<DeliveredMessag
     if (this.pause) {
       this.pause = "paused";
       this.call?.cancel();
+      this.#pausedCall = this.call;
       this.call = undefined;
       return;
     }

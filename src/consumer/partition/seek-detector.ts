@@ -44,7 +44,7 @@ export class SeekDetector {
   async onForgotten({ closing }: SessionView, stream: ConsumerStream): Promise<void> {
     // The end of the stream may still be on its way.
     await closing.withSignal((signal) => sleep(2 * streamEndDelayMs, signal));
-    if (!stream.result && !stream.call?.isConnectionReplaced() && (this.#isEstablished || !this.#mayBeReplaced)) {
+    if (!stream.result && !stream.isConnectionReplaced() && (this.#isEstablished || !this.#mayBeReplaced)) {
       this.#orphaned = stream;
     }
   }
@@ -62,7 +62,7 @@ export class SeekDetector {
     }
     const isSameBroker = previous !== undefined && previous.owner.brokerUrl === opened.owner.brokerUrl;
     const isSeek = isSameBroker && previous === this.#orphaned;
-    const wasAbsent = isSameBroker && hasLeft(session) && !previous.call?.isConnectionReplaced();
+    const wasAbsent = isSameBroker && hasLeft(session) && !previous.isConnectionReplaced();
     const mayBeRepair = this.#newLogStart !== undefined;
     if (isSeek && mayBeRepair) {
       this.#undecidedSeek = this.#openedAt;
