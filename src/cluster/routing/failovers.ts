@@ -29,20 +29,11 @@ export interface Arrival extends Failover {
   /** What the former owner has acknowledged. */
   readonly acknowledged: AcknowledgedSends | undefined;
   /** The listed subscriptions whose cursors a failover before the producer's start may have left ahead of the log. */
-  suspects?: IdleSubscriptions | undefined;
+  suspects?: readonly string[] | undefined;
   /** See {@link FailoverRecord.ownSubscriptions}. */
   readonly ownSubscriptions: readonly string[];
   /** Which of the topic's subscriptions are known to be loaded. Unset until a producer has tried to load them. */
   loaded?: "all" | "some";
-}
-
-/** Subscriptions that had neither a consumer nor a backlog before a producer's first send. */
-export interface IdleSubscriptions {
-  readonly names: readonly string[];
-  /** The end of the log at that time. */
-  readonly end: number;
-  /** The Unix time, because the monotonic clock can stop while a process is suspended. */
-  readonly at: number;
 }
 
 /** The sends that one broker has acknowledged. */

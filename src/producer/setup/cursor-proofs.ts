@@ -1,6 +1,6 @@
 // The two ways in which a producer can prove that a cursor is ahead of the log; see cursor-repair.ts.
 
-import type { Arrival, IdleSubscriptions } from "../../cluster/routing/failovers.ts";
+import type { Arrival } from "../../cluster/routing/failovers.ts";
 import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../provisioning/cursors/cursor-calls.ts";
 
 /** The time of an export is rounded down to the second, so a handover can seem to precede its last message. */
@@ -11,6 +11,15 @@ const maxSendDelayMs = 60_000;
 const maxIdleAgeMs = 3_000;
 /** Outlasts the messages that were in flight when the producers began to wait for their checks. */
 const maxCursorReads = 5;
+
+/** Subscriptions that had neither a consumer nor a backlog before the first send. */
+export interface IdleSubscriptions {
+  readonly names: readonly string[];
+  /** The end of the log at that time. */
+  readonly end: number;
+  /** The Unix time, because the monotonic clock can stop while a process is suspended. */
+  readonly at: number;
+}
 
 /** Whether nothing has been written since the last export, as after a failover that has lost the rest of the log. */
 export async function endsAtExport(calls: CursorCalls): Promise<boolean> {
@@ -61,12 +70,7 @@ export async function repairBeforeSending(
   });
 }
 
-/** Whether a finding of `findIdle` leaves enough time for a send and `repairAfterSending`. */
-export function isFresh(idle: IdleSubscriptions): boolean {
-  return Date.now() - idle.at < maxIdleAgeMs / 3;
-}
-
-/** Call shortly before the first send. Resolves with `undefined` if no subscription needs `repairAfterSending`. */
+/** Call directly before the first send. Resolves with `undefined` if no subscription needs `repairAfterSending`. */
 export async function findIdle(
   calls: CursorCalls,
   exported: ExportedLog | undefined,

@@ -7,7 +7,7 @@ import { ownerInvokerOf } from "../../admin/owner-invoker.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { callOptionalAdmin } from "../../cluster/operations/optional-admin.ts";
 import { optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
-import type { Arrival, IdleSubscriptions } from "../../cluster/routing/failovers.ts";
+import type { Arrival } from "../../cluster/routing/failovers.ts";
 import {
   attemptCheck,
   type CursorCalls,
@@ -22,7 +22,7 @@ import {
   endsAtExport,
   findIdle,
   hasUnexported,
-  isFresh,
+  type IdleSubscriptions,
   repairAfterSending,
   repairBeforeSending,
 } from "./cursor-proofs.ts";
@@ -39,18 +39,13 @@ export async function findSuspects(
   unloaded: readonly string[],
   { admin }: RepairOptions,
   signal: AbortSignal,
-): Promise<IdleSubscriptions | undefined> {
+): Promise<string[]> {
   const stored =
     unloaded.length > 0 && (await callOptionalAdmin(cluster, topic, listSubscriptions, { name: topic }, signal));
   // Without the list, only the `admin` option can find out more.
   const existing = unloaded.filter((name) => (stored ? stored.subscriptions.includes(name) : admin !== undefined));
   const calls = createCursorCalls(cluster, topic, ownerInvokerOf(admin), signal);
-  return existing.length > 0 ? attemptCheck(() => findIdleAtExport(calls, existing), signal) : undefined;
-}
-
-/** A producer that has seen no change of owner suspects a failover only while the log looks like one. */
-async function findIdleAtExport(calls: CursorCalls, names: readonly string[]): Promise<IdleSubscriptions | undefined> {
-  return (await endsAtExport(calls)) ? findIdle(calls, undefined, names) : undefined;
+  return existing.length > 0 && (await attemptCheck(() => endsAtExport(calls), signal)) ? existing : [];
 }
 
 /** Repairs the cursors of a reliable topic or partition on one new owner. No method rejects. */
@@ -69,7 +64,7 @@ export class CursorRepair {
     this.#cluster = cluster;
     this.#arrival = arrival;
     this.#options = options;
-    this.#suspects = arrival.suspects?.names ?? [];
+    this.#suspects = arrival.suspects ?? [];
   }
 
   /** Call after a change of owner, before the subscriptions are loaded, because a seek unloads them. */
@@ -103,7 +98,8 @@ export class CursorRepair {
         this.#report(unattended, exported.end);
       }
     }
-    this.#idle = this.#suspects.length > 0 ? await attemptCheck(() => this.#findIdle(calls), signal) : undefined;
+    const find = () => findIdle(calls, this.#exported, this.#suspects);
+    this.#idle = this.#suspects.length > 0 ? await attemptCheck(find, signal) : undefined;
     return this.#idle !== undefined;
   }
 
@@ -113,15 +109,6 @@ export class CursorRepair {
     const { moved = [], skipping = [], start = 0 } = (await attemptCheck(repair, signal)) ?? {};
     this.#report(skipping, start);
     return moved;
-  }
-
-  async #findIdle(calls: CursorCalls): Promise<IdleSubscriptions | undefined> {
-    const { kind, suspects } = this.#arrival;
-    if (kind === "move") {
-      return findIdle(calls, this.#exported, this.#suspects);
-    }
-    // Producers that have started at the same time find the subscriptions loaded, and may have sent already.
-    return suspects && isFresh(suspects) ? suspects : findIdleAtExport(calls, this.#suspects);
   }
 
   async #exists(name: string, signal: AbortSignal): Promise<boolean> {

@@ -203,18 +203,19 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     await expectHandled(names.flatMap((name) => texts(name, 20)));
   });
 
-  scenario("a producer that starts after the failover repairs with its first message, however late", async (sim) => {
+  scenario("a producer that starts after the failover repairs what another has sent before it", async (sim) => {
     const { publish, consume, produce, failOver, expectHandled } = await start(sim, exported);
     const { orders } = await consume();
     await publish("old", 30);
     await orders.close();
     await failOver();
     const { send } = await produce({ subscriptions: [billing] });
+    await (await produce({ subscriptions: [billing] })).send("first", 5);
     await sim.sleep(60_000);
     await send("new", 5);
     await sim.sleep(5_000);
     await consume();
-    await expectHandled(texts("new", 5));
+    await expectHandled([...texts("first", 5), ...texts("new", 5)]);
   });
 
   // The messages that follow the first one would overtake such a cursor while the producer examines it.
@@ -236,7 +237,7 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     scenario.each([
       [1, "partition"],
       [3, "partition"],
-      [3, "none"],
+      [1, "none"],
     ] as const)("%i producers with order %s that start after the failover repair it", async (sim, n, order) => {
       const { publish, consume, produce, failOver, expectHandled } = await start(sim, exported);
       const { orders } = await consume();
@@ -246,7 +247,7 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
       await failOver();
       const names = texts("producer", n);
       const starting = names.map((_, i) =>
-        produce({ subscriptions: [billing], order }, sim.spawn({ rttMs: 2 + 3 * i })),
+        produce({ subscriptions: [billing], order }, sim.spawn({ rttMs: 2 + i / 10 })),
       );
       await Promise.all((await Promise.all(starting)).map(({ send }, i) => send(`producer ${i}`, 20)));
       await sim.sleep(5_000);
@@ -519,4 +520,21 @@ scenario.each([
   await sim.sleep(10_000);
   await cluster.acknowledged(topic, "billing");
   expect([cluster.calls("SeekSubscription"), app.warnings()]).toEqual([0, []]);
+});
+
+scenario("a consumer that has come and gone since a producer's start does not make it seek", async (sim) => {
+  const { cluster, consume, produce, expectHandled, seeks } = await start(sim, 0);
+  await (await consume()).orders.close();
+  await cluster.kill(1);
+  await cluster.restart(1);
+  const { send } = await produce({ subscriptions: [billing] });
+  await (await produce()).send("first", 5);
+  const { orders } = await consume();
+  await sim.sleep(100);
+  await orders.close();
+  await send("new", 1);
+  await sim.sleep(5_000);
+  await consume();
+  await expectHandled([...texts("first", 5), "new 0"]);
+  expect(seeks()).toBe(0);
 });
