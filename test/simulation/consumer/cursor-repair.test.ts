@@ -218,6 +218,33 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     await expectHandled([...texts("first", 5), ...texts("new", 5)]);
   });
 
+  scenario("a producer repairs a cursor that other messages pass during its check", async (sim) => {
+    const { publish, consume, failOver, expectHandled } = await start(sim, exported);
+    const { orders } = await consume();
+    await publish("old", 2);
+    await sim.sleep(1_000);
+    await orders.close();
+    await failOver();
+    let hasSent = false;
+    let others: Promise<void> | undefined;
+    const danube = sim.spawn().connect({
+      interceptors: [
+        (next) => async (request) => {
+          hasSent ||= request.method.name === "SendMessage";
+          if (hasSent && request.method.name === "ExplainConsumerStall") {
+            others ??= publish("other", 3);
+            await others;
+          }
+          return next(request);
+        },
+      ],
+    });
+    await (await danube.createProducer({ topic, subscriptions: [billing] })).send("new");
+    await sim.sleep(5_000);
+    await consume();
+    await expectHandled(["new", ...texts("other", 3)]);
+  });
+
   // The messages that follow the first one would overtake such a cursor while the producer examines it.
   describe.each([1, 2, 4])("for a cursor that is ahead by only %i", (ahead) => {
     scenario.each(["partition", "none"] as const)("a running producer with order %s repairs it", async (sim, order) => {
