@@ -1,8 +1,6 @@
-import { connect } from "../src/entries/main.ts";
 import { cargoBuild } from "./cargo.ts";
-import { loadConnect, toOtherCheckoutRow } from "./checkout.ts";
-import { type Consumption, fedRow, plainServerRow, type Side } from "./consumer-rows.ts";
-import { startFeeder } from "./feed.ts";
+import { type Connect, loadConnect, toOtherCheckoutRow } from "./checkout.ts";
+import { backlogRow, type Consumption, plainServerRow } from "./consumer-rows.ts";
 import { measureLatencies, printLatencies } from "./latency.ts";
 import { withNats } from "./nats.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
@@ -39,16 +37,8 @@ export async function benchConsume(options: ConsumeOptions): Promise<void> {
       skipped.push(`Rust client: not run: ${rust.missing}`);
     }
     const path = "path" in rust ? rust.path : undefined;
-    // Each checkout consumes what its own producer sends by default.
-    using feeder = broker && (await startFeeder(broker.brokers, "."));
-    using otherFeeder = broker && options.against ? await startFeeder(broker.brokers, options.against) : undefined;
-    const other = otherConnect && otherFeeder && { connect: otherConnect, feeder: otherFeeder };
     using link = broker && (await startShapedLink(broker.brokers, { mbit: 100, rttMs, advertisesRelays: true }));
-    await using resources = new AsyncDisposableStack();
-    const rows =
-      broker && feeder && link
-        ? brokerRows(broker, link, { own: { connect, feeder }, other, rust: path }, resources)
-        : [];
+    const rows = broker && link ? brokerRows(broker, link, { otherConnect, rust: path }, options.seconds) : [];
     if (!plain) {
       return await compare(rows, servers, options, skipped, path);
     }
@@ -66,8 +56,8 @@ export async function benchConsume(options: ConsumeOptions): Promise<void> {
 function brokerRows(
   server: Server,
   link: ShapedLink,
-  { own, other, rust }: { own: Side; other: Side | undefined; rust: string | undefined },
-  resources: AsyncDisposableStack,
+  { otherConnect, rust }: { otherConnect: Connect | undefined; rust: string | undefined },
+  seconds: number,
 ): Row[] {
   const consumptions: Consumption[] = [
     { name: "1 partition", partitions: 1, reader: "loop" },
@@ -77,11 +67,10 @@ function brokerRows(
     { name: `batches, ${rttMs} ms`, partitions: 1, reader: "batches", link },
   ];
   return consumptions.flatMap((consumption) => {
-    const rustRows =
-      rust && consumption.reader === "loop" ? [rustConsumerRow(rust, server, consumption, own.feeder)] : [];
+    const rustRows = rust && consumption.reader === "loop" ? [rustConsumerRow(rust, server, consumption, seconds)] : [];
     return [
-      { ...fedRow(server, consumption, own, resources), baselines: rustRows.map(({ name }) => name) },
-      ...(other ? [toOtherCheckoutRow(fedRow(server, consumption, other, resources))] : []),
+      { ...backlogRow(server, consumption, seconds), baselines: rustRows.map(({ name }) => name) },
+      ...(otherConnect ? [toOtherCheckoutRow(backlogRow(server, consumption, seconds, otherConnect))] : []),
       ...rustRows,
     ];
   });

@@ -1,7 +1,6 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type Danube, type Message, type Subscription } from "../src/entries/main.ts";
+import { drainBacklog, subscriptionName } from "./backlog.ts";
 import type { Connect } from "./checkout.ts";
-import type { Feeder } from "./feed.ts";
 import { measure, type Row } from "./row.ts";
 import type { Server } from "./servers.ts";
 import type { ShapedLink } from "./shaped-link.ts";
@@ -14,12 +13,6 @@ export interface Consumption {
   reader: "loop" | "batches" | "run";
   /** The link between the consumer and the brokers. Default: a direct connection. */
   link?: ShapedLink;
-}
-
-/** A checkout's library, and the feeder that publishes with it. */
-export interface Side {
-  connect: Connect;
-  feeder: Feeder;
 }
 
 type Reader = (subscription: Subscription, handle: (message: Message) => void) => Promise<unknown>;
@@ -40,8 +33,6 @@ const readers: Record<Consumption["reader"], Reader> = {
 
 /** The `message.id` of a message that carries a generated ID. */
 const generatedIdPattern = /^[0-9a-f]{16}-\d+$/;
-/** The client enlarges the window after it has seen a fast stream for a second. */
-const windowGrowthMs = 2_000;
 
 /** A row that consumes the message that the plain server repeats. */
 export function plainServerRow({ name: server, brokers }: Server, connectClient: Connect = connect): Row {
@@ -62,41 +53,24 @@ export function plainServerRow({ name: server, brokers }: Server, connectClient:
   };
 }
 
-/** A row with one subscription for all rounds, as in an application. The feeder pauses between them. */
-export function fedRow(server: Server, consumption: Consumption, side: Side, resources: AsyncDisposableStack): Row {
-  const { name, partitions, reader, link } = consumption;
-
-  async function open() {
-    const brokers = link ? server.brokers.map(link.urlOf) : server.brokers;
-    const danube = resources.use(side.connect({ brokers }));
-    const topic = uniqueTopic();
-    const feed = await side.feeder.feed(topic, partitions);
-    resources.defer(feed.end);
-    const subscription = await danube.subscribe({ topic, subscription: "bench" });
-    const load = startConsuming(subscription, readers[reader], side.connect === connect, feed.recordAck);
-    resources.defer(load.stop);
-    feed.start();
-    await sleep(windowGrowthMs);
-    await feed.pause();
-    return { feed, load };
-  }
-
-  let opened: ReturnType<typeof open> | undefined;
-  return {
-    server: server.name,
-    name,
-    inFlight: 0,
-    async run(seconds) {
-      opened ??= open();
-      const { feed, load } = await opened;
-      feed.start();
-      return measure({ acknowledged: load.acknowledged, stop: feed.pause }, seconds);
-    },
-  };
+/** A row that drains a backlog. `maxSeconds` is the duration of its longest run. */
+export function backlogRow(
+  server: Server,
+  { name, partitions, reader, link }: Consumption,
+  maxSeconds: number,
+  connectClient: Connect = connect,
+): Row {
+  const brokers = link ? server.brokers.map(link.urlOf) : server.brokers;
+  const run = drainBacklog(server, { connect: connectClient, partitions, maxSeconds }, async (topic, seconds) => {
+    await using danube = connectClient({ brokers });
+    const subscription = await danube.subscribe({ topic, subscription: subscriptionName });
+    return await measure(startConsuming(subscription, readers[reader], connectClient === connect), seconds);
+  });
+  return { server: server.name, name, inFlight: 0, run };
 }
 
 /** With `expectsIds`, fails if the messages have spared the consumer the cost of deduplication. */
-function startConsuming(subscription: Subscription, read: Reader, expectsIds: boolean, onAck = () => {}): Load {
+function startConsuming(subscription: Subscription, read: Reader, expectsIds: boolean): Load {
   let acknowledged = 0;
   let bytes = 0;
   let lastId = "";
@@ -105,7 +79,6 @@ function startConsuming(subscription: Subscription, read: Reader, expectsIds: bo
     bytes += message.payload.length;
     lastId = message.id;
     acknowledged++;
-    onAck();
   });
   // stop() reports the error. Until then, prevent an unhandled rejection.
   ended.catch(() => {});

@@ -85,12 +85,12 @@
 // producers share a client and a topic, and are compared with one of ours with order "none" and 64 in flight. The
 // embedded broker, if used, is the bottleneck for both.
 //
-// Consumers read reliable topics through a shared subscription, using the basic loop of each client. A separate process
-// publishes while fewer than 192 messages are in flight, so that no backlog builds up.
+// Consumers drain the backlog of a reliable topic through a shared subscription, using the basic loop of each client.
+// It is written concurrently, so a real broker needs TOKIO_WORKER_THREADS=1.
 // The broker's window is 10, and this client enlarges it to 127 during the uncounted round. The plain server has a
 // window of 1,000 and sends as fast as messages are acknowledged. If nats-server is installed, that row is compared
 // with nats.js, which reads an in-memory stream and acknowledges each message. Latency is measured with one message in
-// flight. With --against, each checkout consumes the messages of its own default producer.
+// flight. With --against, each checkout consumes the messages of its own producer.
 //
 // Cold start time is reported as measured by the parent process ("seen") and by the process itself ("own"), whose clock
 // starts later. Each program runs in a temporary project, installed as docs/install.md describes, so cold needs the npm

@@ -1,6 +1,7 @@
+import { connect } from "../src/entries/main.ts";
+import { drainBacklog } from "./backlog.ts";
 import { runAndParse } from "./cargo.ts";
 import type { Consumption } from "./consumer-rows.ts";
-import { batchSize, type Feeder, maxBatchesAhead } from "./feed.ts";
 import type { Measurement, Row } from "./row.ts";
 import type { Server } from "./servers.ts";
 import { payload, uniqueTopic } from "./workloads.ts";
@@ -11,20 +12,21 @@ export interface Latency {
   p99Ms: number;
 }
 
-/** A row that consumes a topic with the Rust client. `path` is the rust-consumer executable. */
+/** A row that drains a backlog with the Rust client. `path` is the rust-consumer executable. */
 export function rustConsumerRow(
   path: string,
   server: Server,
   { name, partitions, link }: Consumption,
-  feeder: Feeder,
+  maxSeconds: number,
 ): Row {
   const [url = ""] = link ? server.brokers.map(link.urlOf) : server.brokers;
-  const feedArgs = [String(partitions), feeder.address, String(batchSize), String(maxBatchesAhead)];
   return {
     server: server.name,
     name: `rust client, ${name}`,
     inFlight: 0,
-    run: (seconds) => runAndParse<Measurement>(path, ["rate", url, uniqueTopic(), ...feedArgs, String(seconds)]),
+    run: drainBacklog(server, { connect, partitions, maxSeconds }, (topic, seconds) =>
+      runAndParse<Measurement>(path, ["rate", url, topic, String(seconds)]),
+    ),
   };
 }
 

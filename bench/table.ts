@@ -44,7 +44,7 @@ export function ratiosOf(samples: readonly Measurement[], baselineSamples: reado
 }
 
 export function meanCpuMicros(samples: readonly Measurement[]): number {
-  return samples.reduce((sum, { cpuMicros }) => sum + cpuMicros, 0) / samples.length;
+  return mean(samples.map(({ cpuMicros }) => cpuMicros));
 }
 
 function findCounterparts({ server, name }: Row, rows: readonly Row[]): Row[] {
@@ -88,6 +88,10 @@ export function print(title: string, result: readonly Line[]): void {
 
 export function formatInteger(value: number): string {
   return Math.round(value).toLocaleString("en-US");
+}
+
+export function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
 export function median(values: readonly number[]): number {

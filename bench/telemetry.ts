@@ -12,8 +12,7 @@ import {
 } from "@opentelemetry/sdk-trace";
 import { connect, type Producer, type Telemetry } from "../src/entries/main.ts";
 import { openTelemetry } from "../src/entries/otel.ts";
-import { fedRow, type Side } from "./consumer-rows.ts";
-import { startFeeder } from "./feed.ts";
+import { backlogRow } from "./consumer-rows.ts";
 import { formatRunInfo, getRunInfo, type RunSettings, runRounds } from "./rounds.ts";
 import { measure, type Row } from "./row.ts";
 import { type Server, withBroker } from "./servers.ts";
@@ -59,12 +58,10 @@ export async function benchTelemetry({ rounds, seconds, json }: RunSettings & { 
     ["all traces recorded", createTelemetry(1)],
   ];
   await withBroker(async (server) => {
-    using feeder = await startFeeder(server.brokers, ".");
-    await using resources = new AsyncDisposableStack();
     const runInfo = { ...getRunInfo({ rounds, seconds }), server: server.description };
     const rows = variants.flatMap(([name, telemetry]) => [
       publishRow(server, name, telemetry),
-      consumeRow(server, name, { feeder, connect: () => connect({ brokers: server.brokers, telemetry }) }, resources),
+      consumeRow(server, name, telemetry, seconds),
     ]);
     const measurements = await runRounds(rows, rounds, seconds);
     const result = rows.map(({ name }, i) => ({
@@ -99,6 +96,7 @@ function publishRow({ name: server, brokers }: Server, name: string, telemetry: 
   };
 }
 
-function consumeRow(server: Server, name: string, side: Side, resources: AsyncDisposableStack): Row {
-  return fedRow(server, { name: `consume, ${name}`, partitions: 1, reader: "loop" }, side, resources);
+function consumeRow(server: Server, name: string, telemetry: Telemetry | undefined, seconds: number): Row {
+  const consumption = { name: `consume, ${name}`, partitions: 1, reader: "loop" } as const;
+  return backlogRow(server, consumption, seconds, () => connect({ brokers: server.brokers, telemetry }));
 }

@@ -5,7 +5,7 @@ import { executableOf } from "../../scripts/runtimes.ts";
 import { otherCheckoutName } from "../checkout.ts";
 import { formatRunInfo, getRunInfo, runRounds } from "../rounds.ts";
 import { withBroker } from "../servers.ts";
-import { formatInteger, median } from "../table.ts";
+import { formatInteger, mean, median } from "../table.ts";
 import type { Cost, Request, RowSpec } from "./row-process.ts";
 import { type Workload, workloads } from "./workloads.ts";
 
@@ -93,10 +93,6 @@ function startRow(spec: RowSpec): RemoteRow {
     },
     [Symbol.dispose]: () => void child.kill(),
   };
-}
-
-function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
 function formatResult({ name, size, elapsedMs, cpuMs, brokerCpuMs, memoryKiB }: Result): string {

@@ -48,7 +48,7 @@ async fn first(url: &str, topic: &str, is_reliable: bool, partitions: usize) -> 
     }
     let mut producer = builder.build()?;
     producer.create().await?;
-    producer.send(b"hello".to_vec(), attributes(0)).await?;
+    producer.send(noise(1_024), attributes(0)).await?;
     println!(r#"{{"milliseconds":{}}}"#, start.elapsed().as_secs_f64() * 1e3);
     Ok(())
 }

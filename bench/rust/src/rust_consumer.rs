@@ -1,7 +1,7 @@
 //! A typical consumer with the Rust client: a loop that acknowledges each message before it receives the next.
 //!
-//! rust-consumer rate URL TOPIC PARTITIONS FEEDER STEP AHEAD SECONDS: prints {"perSecond":…,"cpuMicros":…} and exits.
-//! FEEDER is the address of bench/feeder.ts, which documents its protocol.
+//! rust-consumer rate URL TOPIC SECONDS: reads the backlog of the subscription "bench", prints
+//! {"perSecond":…,"cpuMicros":…} and exits.
 //!
 //! rust-consumer row URL TOPIC: a row of the feature benchmark, with the protocol of bench/features/row-process.ts.
 //!
@@ -10,8 +10,7 @@
 
 use std::{
     env,
-    io::{Read, Write, stdin},
-    net::TcpStream,
+    io::stdin,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
@@ -30,44 +29,27 @@ mod generated_id;
 async fn main() -> Result<(), Failure> {
     let arguments: Vec<String> = env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
-        ["rate", url, topic, partitions, feeder, step, ahead, seconds] => {
-            let mut feed = TcpStream::connect(feeder)?;
-            feed.set_nodelay(true)?;
-            writeln!(feed, "{topic} {partitions}")?;
-            // The feeder responds once the topic exists.
-            feed.read_exact(&mut [0])?;
-            rate(url, topic, feed, step.parse()?, ahead.parse()?, seconds.parse()?).await
-        }
+        ["rate", url, topic, seconds] => rate(url, topic, seconds.parse()?).await,
         ["row", url, topic] => row(url, topic).await,
         ["latency", url, topic, seconds, bytes] => latency(url, topic, seconds.parse()?, noise(bytes.parse()?)).await,
         _ => Err("invalid arguments; see bench/rust/src/rust_consumer.rs".into()),
     }
 }
 
-async fn rate(
-    url: &str,
-    topic: &str,
-    mut feed: TcpStream,
-    step: u64,
-    ahead: usize,
-    seconds: f64,
-) -> Result<(), Failure> {
+async fn rate(url: &str, topic: &str, seconds: f64) -> Result<(), Failure> {
     let client = DanubeClient::builder().service_url(url).build().await?;
     let mut consumer = subscribed(&client, topic).await?;
     let mut messages = consumer.receive().await?;
-    feed.write_all(&vec![0; ahead])?;
     let acknowledged = Arc::new(AtomicU64::new(0));
     let counted = acknowledged.clone();
     let reading = tokio::spawn(async move {
         while let Some(message) = messages.recv().await {
             consumer.ack(&message).await?;
-            if (counted.fetch_add(1, Relaxed) + 1) % step == 0 {
-                feed.write_all(&[0])?;
-            }
+            counted.fetch_add(1, Relaxed);
         }
         Ok::<_, Failure>(())
     });
-    // The stream opens in the background, and a new topic's first write can outlast the warm-up.
+    // The stream opens in the background.
     let deadline = Instant::now() + Duration::from_secs(5);
     while acknowledged.load(Relaxed) == 0 && !reading.is_finished() {
         if Instant::now() > deadline {
