@@ -5,11 +5,6 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
-    inputs:
-      danube-tag:
-        description: The tag of the Danube image to test against.
-        type: string
-        required: true
 
 permissions:
   contents: read
@@ -45,25 +40,7 @@ jobs:
       - run: npm test
 
   real-broker:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    env:
-      DANUBE_TAG: ${{ inputs.danube-tag || 'latest' }}
-      DANUBE_TEST_URL: http://127.0.0.1:6650
-      DANUBE_TEST_ADMIN_URL: http://127.0.0.1:6650
-    steps:
-      - *checkout
-      - *node
-      - run: npm ci
-      - name: Start Danube
-        run: |
-          docker run --detach --name danube --network host "ghcr.io/danube-messaging/danube:$DANUBE_TAG" \
-            up standalone --data-dir /danube-data --listen 127.0.0.1:6650
-          for _ in $(seq 60); do
-            node dist/src/cli/main.js namespaces list --broker "$DANUBE_TEST_URL" && exit 0
-            sleep 1
-          done
-          exit 1
-      - run: npm run contract
-      - if: failure()
-        run: docker logs danube
+    uses: ./.github/workflows/danube.yml
+    with:
+      # Pinned, so that a new Danube release cannot block a change or a release of this client.
+      tag: v0.23.0

@@ -27,9 +27,6 @@ jobs:
   test:
     needs: tag
     uses: ./.github/workflows/ci.yml
-    with:
-      # Pinned, so that a new Danube release cannot block this one.
-      danube-tag: v0.23.0
 
   npm:
     needs: test
