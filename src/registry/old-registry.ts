@@ -105,6 +105,6 @@ function hasStatus(reason: unknown, status: number): boolean {
 function oldRegistryError(): DanubeError {
   return new DanubeError(
     "UNSUPPORTED",
-    `the broker's schema registry is from before Danube 0.22, and has other formats; ${upgradeAdvice}; after the upgrade, register the schemas again, because the new registry does not read the old data`,
+    `the broker's schema registry is too old, and has other formats; ${upgradeAdvice}; after the upgrade, register the schemas again, because the new registry does not read the old data`,
   );
 }

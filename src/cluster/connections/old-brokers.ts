@@ -93,7 +93,7 @@ function hasBrokerStatus(reason: unknown, status: number): boolean {
 }
 
 function oldBrokerError({ url, behindProxy = url }: Target): DanubeError {
-  const problem = `broker ${behindProxy} is older than Danube 0.19 (CloseConsumer is unimplemented), and this client requires 0.23`;
+  const problem = `broker ${behindProxy} is too old (CloseConsumer is unimplemented), and this client requires Danube 0.23`;
   const proxyFix = `if a gRPC proxy has responded in place of a current broker, make it forward ${closeConsumer.path}`;
   return new DanubeError("UNSUPPORTED", `${problem}; ${upgradeAdvice}; ${proxyFix}`);
 }
