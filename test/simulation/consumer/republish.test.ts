@@ -1,4 +1,4 @@
-// Follows "Republish lost messages" in docs/recovery.md.
+// Follows "Republish lost messages" in docs/known-issues.md.
 
 import { expect } from "vitest";
 import { failoverMs, setUp } from "../fixture.ts";
