@@ -98,8 +98,13 @@ export class CursorRepair {
         this.#report(unattended, exported.end);
       }
     }
-    const find = () => findIdle(calls, this.#exported, this.#suspects);
-    this.#idle = this.#suspects.length > 0 ? await attemptCheck(find, signal) : undefined;
+    // A producer that has seen no change of owner suspects a failover only while the log looks like one.
+    const isSuspected =
+      this.#suspects.length > 0 &&
+      (this.#arrival.kind === "move" || (await attemptCheck(() => endsAtExport(calls), signal)));
+    this.#idle = isSuspected
+      ? await attemptCheck(() => findIdle(calls, this.#exported, this.#suspects), signal)
+      : undefined;
     return this.#idle !== undefined;
   }
 

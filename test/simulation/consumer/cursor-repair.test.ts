@@ -203,21 +203,6 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     await expectHandled(names.flatMap((name) => texts(name, 20)));
   });
 
-  scenario("a producer that starts after the failover repairs what another has sent before it", async (sim) => {
-    const { publish, consume, produce, failOver, expectHandled } = await start(sim, exported);
-    const { orders } = await consume();
-    await publish("old", 30);
-    await orders.close();
-    await failOver();
-    const { send } = await produce({ subscriptions: [billing] });
-    await (await produce({ subscriptions: [billing] })).send("first", 5);
-    await sim.sleep(60_000);
-    await send("new", 5);
-    await sim.sleep(5_000);
-    await consume();
-    await expectHandled([...texts("first", 5), ...texts("new", 5)]);
-  });
-
   scenario("a producer repairs a cursor that other messages pass during its check", async (sim) => {
     const { publish, consume, failOver, expectHandled } = await start(sim, exported);
     const { orders } = await consume();

@@ -469,3 +469,15 @@ scenario("close() does not let a slow Nack hit the delivery to another replica",
   await queue.finish(3, 20_000);
   expect(cluster.messages(deadLetterTopic)).toEqual([]);
 });
+
+// The keep-alive of a paused consumer and the session's health check take turns, and either may notice the seek first.
+scenario.each([0, 400, 800, 1_200, 1_600])("a paused replica follows a seek after %i ms", async (sim, ms) => {
+  const { admin, occupy, send } = await startQueue(sim);
+  const { busy, free } = await occupy({}, ["long 600"]);
+  await send("a", "b", "c", "d");
+  await sim.sleep(10_000 + ms);
+  await free.jobs.close();
+  await admin.subscriptions.seek(topic, subscription, 1);
+  await sim.sleep(15_000);
+  expect(busy.own).toEqual(["long", "a", "b", "c", "d"]);
+});

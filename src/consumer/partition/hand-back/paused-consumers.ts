@@ -12,6 +12,8 @@ export interface PausingSession
   extends Pick<SessionView, "options" | "driver" | "closing" | "stream" | "messages" | "outage"> {
   /** Continues on the stream that `open` opens, or on the current one if that fails. Resolves with whether it opened. */
   switchConsumer(open: (listener: ConsumerStreamListener) => Promise<ConsumerStream>): Promise<boolean>;
+  /** Ends a stream whose consumer the broker no longer knows. */
+  onForgotten(stream: ConsumerStream): Promise<void>;
 }
 
 /**
@@ -67,7 +69,7 @@ export class PausedConsumers {
   async verify(stream: ConsumerStream, signal: AbortSignal): Promise<boolean> {
     const isAlive = await this.#isAlive(stream, signal);
     if (isAlive === false) {
-      stream.end({ kind: "moved" });
+      await this.#session.onForgotten(stream);
     }
     return isAlive === true && !stream.result;
   }
