@@ -1,6 +1,6 @@
+import { rangeBetween } from "../../provisioning/cursors/loss-reports.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { offsetOf } from "../delivery.ts";
-import { rangeBetween } from "./loss-reports.ts";
 
 /** How far a consumer has read a partition, whose log may continue at an earlier offset after a failover. */
 export class LogPosition {

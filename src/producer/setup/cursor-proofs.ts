@@ -2,11 +2,10 @@
 
 import type { Arrival } from "../../cluster/routing/failovers.ts";
 import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../provisioning/cursors/cursor-calls.ts";
+import { maxSendDelayMs } from "../../provisioning/cursors/loss-reports.ts";
 
 /** The time of an export is rounded down to the second, so a handover can seem to precede its last message. */
 const exportTimeErrorMs = 1_000;
-/** The default send timeout, by which a message can be older than those before it in the log. */
-const maxSendDelayMs = 60_000;
 /** A consumer that comes and goes also moves a cursor past a new message, so only a short absence is evidence. */
 const maxIdleAgeMs = 3_000;
 /** Outlasts the messages that were in flight when the producers began to wait for their checks. */
@@ -41,7 +40,8 @@ export function hasUnexported(
  *
  * @param exists Whether a subscription is known to exist. Brokers truncate the names that they list, and a seek
  * would create a subscription with such a name.
- * @returns The subscriptions that were moved, or `undefined` if the producer may not read the log.
+ * @returns If the log lacks it, the subscriptions that were moved, and those without a consumer. `undefined` means that
+ * the producer may not read the log.
  */
 export async function repairBeforeSending(
   calls: CursorCalls,
@@ -49,7 +49,7 @@ export async function repairBeforeSending(
   exported: ExportedLog | undefined,
   names: readonly string[],
   exists: (name: string) => Promise<boolean>,
-): Promise<string[] | undefined> {
+): Promise<{ moved: string[]; withoutConsumer: string[] } | undefined> {
   const range = acknowledged && (await calls.range());
   const end = range && endOf(range, exported);
   if (!acknowledged || !range || end === undefined) {
@@ -63,11 +63,16 @@ export async function repairBeforeSending(
       : end === exported?.end
         ? (range.lastAt ?? 0) < publishTime
         : (range.lastAt ?? publishTime) + maxSendDelayMs < publishTime;
-  return filterAsync(isLost ? names : [], async (name) => {
+  const withoutConsumer: string[] = [];
+  const moved = await filterAsync(isLost ? names : [], async (name) => {
     const diagnosis = await calls.diagnose(name);
+    if (diagnosis?.consumers === 0) {
+      withoutConsumer.push(name);
+    }
     const isKnown = diagnosis && (end > 0 || diagnosis.consumers > 0 || (await exists(name)));
     return isKnown && (await isAtOrPastEnd(calls, diagnosis, end, exported)) && calls.seek(name, end);
   });
+  return { moved, withoutConsumer };
 }
 
 /** Call directly before the first send. Resolves with `undefined` if no subscription needs `repairAfterSending`. */

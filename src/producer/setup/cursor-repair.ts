@@ -16,6 +16,7 @@ import {
   isRecent,
   seekCommand,
 } from "../../provisioning/cursors/cursor-calls.ts";
+import { rangeBetween, republishAdvice } from "../../provisioning/cursors/loss-reports.ts";
 import { findStoredType } from "../../provisioning/stored-type.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import {
@@ -59,6 +60,8 @@ export class CursorRepair {
   #idle: IdleSubscriptions | undefined;
   /** Whether the producer could not check a log that may lack its messages. */
   #isUnchecked = false;
+  /** The subscriptions that had no consumer when the new log was proven to lack an acknowledged message. */
+  #unaware: readonly string[] = [];
 
   constructor(cluster: Cluster, arrival: Arrival, options: RepairOptions) {
     this.#cluster = cluster;
@@ -79,9 +82,10 @@ export class CursorRepair {
     }
     // Even if this producer's messages have survived, later ones of other producers may be lost.
     const repair = () => repairBeforeSending(calls, arrival, this.#exported, names, exists);
-    const moved = isExported ? [] : await attemptCheck(repair, signal);
-    this.#isUnchecked = !moved && arrival.isOwnerLost;
-    this.#suspects = names.filter((name) => !moved?.includes(name));
+    const result = isExported ? undefined : await attemptCheck(repair, signal);
+    this.#isUnchecked = !isExported && !result && arrival.isOwnerLost;
+    this.#unaware = result?.withoutConsumer ?? [];
+    this.#suspects = names.filter((name) => !result?.moved.includes(name));
   }
 
   /**
@@ -91,6 +95,11 @@ export class CursorRepair {
    */
   async beforeSending(unattended: readonly string[], signal: AbortSignal): Promise<boolean> {
     const calls = this.#createCalls(signal);
+    // The repair also unloads the subscriptions of running consumers, which report the loss themselves.
+    const unreported = this.#unaware.filter((name) => unattended.includes(name));
+    if (unreported.length > 0) {
+      this.#reportLoss(unreported);
+    }
     if (this.#isUnchecked && unattended.length > 0) {
       // A new owner exports what it has restored from the write buffer.
       const exported = await attemptCheck(calls.exported, signal);
@@ -122,6 +131,14 @@ export class CursorRepair {
     }
     const limits = { timeoutMs: optionalTimeoutMs(), signal };
     return ((await findStoredType(this.#cluster, this.#arrival.owner, name, limits)) ?? "missing") !== "missing";
+  }
+
+  /** A consumer that starts later finds neither a backlog nor a gap, so only the producer can report the loss. */
+  #reportLoss(names: readonly string[]): void {
+    const problem = `${this.#arrival.owner.topic} has lost the end of its log, because its broker failed`;
+    const affected = `these subscriptions have no connected consumer, and may have lost messages: ${names.join(", ")}`;
+    const advice = republishAdvice(rangeBetween(this.#exported?.at || undefined));
+    this.#cluster.events.warn("BACKLOG_SUSPECT", `${problem}; ${affected}; ${advice}`);
   }
 
   #report(names: readonly string[], start: number): void {

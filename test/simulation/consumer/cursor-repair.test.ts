@@ -186,7 +186,10 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
       await sim.sleep(5_000);
       await consume();
       await expectHandled(texts("new", count));
-      expect([seeks(), app.warnings()]).toEqual([1, []]);
+      // The producer cannot tell that the consumer has handled the lost messages.
+      const advice = `lost messages: billing; republish the unhandled messages sent ${exported > 0 ? "from" : "up to"} `;
+      const report = { code: "BACKLOG_SUSPECT", message: expect.stringContaining(advice) };
+      expect([seeks(), app.warnings()]).toMatchObject([1, [report]]);
     });
   });
 
@@ -292,6 +295,17 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     await sim.sleep(60_000);
     await send("new", 10);
     await expectHandled(texts("new", 10));
+  });
+
+  scenario("a producer reports a lost log only for subscriptions without a consumer", async (sim) => {
+    const { consume, produce, failOver } = await start(sim, exported);
+    await consume();
+    const { app, send } = await produce();
+    await send("old", 30);
+    await failOver();
+    await sim.sleep(5_000);
+    await send("new", 1);
+    expect(app.warnings()).toEqual([]);
   });
 
   scenario("a producer without ManageTopic reports a listed subscription that has no consumer", async (sim) => {

@@ -8,7 +8,7 @@ export interface PublishTimeRange {
  * A message gets its publish time from `send`, and may reach the log after newer messages. The default send timeout
  * limits that delay.
  */
-const maxSendDelayMs = 60_000;
+export const maxSendDelayMs = 60_000;
 
 /** Returns a range that covers everything stored between two messages, given their publish times if they are known. */
 export function rangeBetween(previous: number | undefined, next: number = Number.POSITIVE_INFINITY): PublishTimeRange {
