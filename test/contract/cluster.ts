@@ -65,17 +65,20 @@ export const clusterCases: Case[] = [
     name: "publishes to topics that are distributed across all brokers",
     async run({ urls, brokerUrls, connect, topic }) {
       const danube = connect({ brokers: [urls[0] as string] });
-      const topics = Array.from({ length: 9 }, (_, i) => topic(`spread${i}`));
-      await Promise.all(
-        topics.map(async (name) => {
-          const { send } = await danube.createProducer({ topic: name });
-          await send("x");
-        }),
-      );
       const reached = ({ url, brokerUrl }: { url: string; brokerUrl: string }) =>
         brokerUrls.includes(url) ? url : brokerUrl;
-      const owners = new Set(danube.status().owners.map(reached));
-      equal(owners.size, brokerUrls.length, "brokers that own a topic");
+      const countOwners = () => new Set(danube.status().owners.map(reached)).size;
+      // A real cluster prefers its least loaded broker, which first has to catch up with the topics of earlier cases.
+      for (let round = 0; round < 20 && countOwners() < brokerUrls.length; round++) {
+        const topics = Array.from({ length: 9 }, (_, i) => topic(`spread${round}-${i}`));
+        await Promise.all(
+          topics.map(async (name) => {
+            const { send } = await danube.createProducer({ topic: name });
+            await send("x");
+          }),
+        );
+      }
+      equal(countOwners(), brokerUrls.length, "brokers that own a topic");
       const inUse = danube.status().connections.map(({ url, brokerUrl }) => `${url} ${brokerUrl}`);
       equal(inUse.length, new Set(inUse).size, "one connection per broker");
     },
