@@ -11,7 +11,7 @@ try {
   const jobs = await danube.subscribe({
     topic: "/default/jobs",
     subscription: "workers",
-    // Brokers keep every consumer name forever, so use a stable one, such as the container's hostname.
+    // With a stable name, such as the container's hostname, a restarted worker replaces its dead predecessor at once.
     name: process.env["HOSTNAME"],
     create: { dispatch: "reliable" },
     // Without this, a job that always fails would return at every start. dead-letters.ts replays such jobs.
