@@ -49,6 +49,17 @@ async function start(sim: Simulation, exported: number, options: BrokerOptions =
     await sim.sleep(100);
   }
 
+  /** Has a consumer handle `count` messages and close, and then fails over. Resolves with the running producer. */
+  async function failOverWithoutConsumer(count: number, more?: Partial<ProducerOptions>, app?: Application) {
+    const { orders } = await consume();
+    const producer = await produce(more, app);
+    await producer.send("old", count);
+    await sim.sleep(1_000);
+    await orders.close();
+    await failOver();
+    return producer;
+  }
+
   async function expectHandled(expected: string[]): Promise<void> {
     await sim.sleep(15_000);
     expect(handled.toSorted()).toEqual(expected.toSorted());
@@ -60,7 +71,19 @@ async function start(sim: Simulation, exported: number, options: BrokerOptions =
   await cluster.moveTopic(topic, 1);
   const seeks = () => cluster.calls("SeekSubscription");
   const deny = () => adminCalls.map((rpc) => cluster.fault({ rpc, ...denied, times: 1e9 }));
-  return { cluster, admin, handled, publish, consume, produce, failOver, expectHandled, seeks, deny };
+  return {
+    cluster,
+    admin,
+    handled,
+    publish,
+    consume,
+    produce,
+    failOver,
+    failOverWithoutConsumer,
+    expectHandled,
+    seeks,
+    deny,
+  };
 }
 
 /** Keeps a consumer from reconnecting for a moment, in which another library can overtake its cursor. */
@@ -175,13 +198,8 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     ["does not list", {}],
   ])("for a consumer that is down, a running producer that %s it", (_, options) => {
     scenario.each([1, 50])("delivers %i new messages", async (sim, count) => {
-      const { consume, produce, failOver, expectHandled, seeks } = await start(sim, exported);
-      const { orders } = await consume();
-      const { app, send } = await produce(options);
-      await send("old", 30);
-      await sim.sleep(1_000);
-      await orders.close();
-      await failOver();
+      const { consume, failOverWithoutConsumer, expectHandled, seeks } = await start(sim, exported);
+      const { app, send } = await failOverWithoutConsumer(30, options);
       await send("new", count);
       await sim.sleep(5_000);
       await consume();
@@ -236,13 +254,8 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
   // The messages that follow the first one would overtake such a cursor while the producer examines it.
   describe.each([1, 2, 4])("for a cursor that is ahead by only %i", (ahead) => {
     scenario.each(["partition", "none"] as const)("a running producer with order %s repairs it", async (sim, order) => {
-      const { consume, produce, failOver, expectHandled } = await start(sim, exported);
-      const { orders } = await consume();
-      const { send } = await produce({ order }, sim.spawn({ rttMs: 2 }));
-      await send("old", ahead + 1);
-      await sim.sleep(1_000);
-      await orders.close();
-      await failOver();
+      const { consume, failOverWithoutConsumer, expectHandled } = await start(sim, exported);
+      const { send } = await failOverWithoutConsumer(ahead + 1, { order }, sim.spawn({ rttMs: 2 }));
       await send("new", 50);
       await sim.sleep(5_000);
       await consume();
@@ -272,25 +285,15 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
   });
 
   scenario("a producer repairs the cursor of a consumer that starts while the messages are held", async (sim) => {
-    const { consume, produce, failOver, expectHandled } = await start(sim, exported);
-    const { orders } = await consume();
-    const { send } = await produce();
-    await send("old", 30);
-    await sim.sleep(1_000);
-    await orders.close();
-    await failOver();
+    const { consume, failOverWithoutConsumer, expectHandled } = await start(sim, exported);
+    const { send } = await failOverWithoutConsumer(30);
     await Promise.all([send("new", 10), sim.sleep(200).then(() => consume())]);
     await expectHandled(texts("new", 10));
   });
 
   scenario("a producer repairs the cursor of a consumer that has started after the failover", async (sim) => {
-    const { consume, produce, failOver, expectHandled } = await start(sim, exported);
-    const { orders } = await consume();
-    const { send } = await produce();
-    await send("old", 30);
-    await sim.sleep(1_000);
-    await orders.close();
-    await failOver();
+    const { consume, failOverWithoutConsumer, expectHandled } = await start(sim, exported);
+    const { send } = await failOverWithoutConsumer(30);
     await consume();
     await sim.sleep(60_000);
     await send("new", 10);
