@@ -95,7 +95,8 @@ export interface IdleFixture {
 /** Creates `count` producers on `topics` topics, sends `messages` messages with each, and leaves them idle. */
 export async function idleProducers(count: number, topics: number, messages = 0): Promise<IdleFixture> {
   const broker = memoryBrokers();
-  const danube = connect({ brokers: "http://memory:1", transport: broker.transport });
+  // Each topic is new, and its SUBSCRIPTION_MISSING warning would be printed.
+  const danube = connect({ brokers: "http://memory:1", transport: broker.transport, onEvent() {} });
   // Keep only `send`, as applications do. An unreferenced producer would be garbage collected.
   const retained: Producer["send"][] = [];
   const start = async (topic: string, name: string) => {

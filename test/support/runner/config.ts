@@ -58,8 +58,8 @@ function projectOf(
       globalSetup: suite.buildsOnDemand ? [] : ["test/support/runner/build.ts"],
       // The runtime itself loads the package, as it does for users. That is also faster than Vite's module runner.
       server: { deps: { external: (transformsSources ? ["dist"] : ["dist", "src", "gen"]).map(modulesIn) } },
-      sequence: { groupOrder: stage + 1 },
-      maxWorkers: workersByStage[stage] as number,
+      sequence: { groupOrder: Object.keys(workersByStage).indexOf(stage) + 1 },
+      maxWorkers: workersByStage[stage],
       // Generous, for slow and busy machines: no passing test waits for them.
       testTimeout: 180_000,
       hookTimeout: 300_000,

@@ -50,7 +50,7 @@ export interface Run extends ProvidedContext {
   /** The run is skipped unless this command-line option selects it. */
   onlyWith?: keyof Parameters;
   /** Overrides the suite's stage. */
-  stage?: number;
+  stage?: Stage;
   /** Overrides the suite's test files. */
   include?: string[];
   /** Test files to leave to another run. */
@@ -61,7 +61,7 @@ export interface Run extends ProvidedContext {
 
 export interface Suite {
   /** Suites of one stage run concurrently, and stages one after another. */
-  stage: number;
+  stage: Stage;
   /** Whether the tests themselves execute on `runtime`. Otherwise they execute on Node, and start it. */
   executesOnRuntime?: true;
   /** Whether `dist/` is built only when a selected test refers to it. Otherwise it is built before the first test. */
@@ -74,8 +74,23 @@ export interface Suite {
 
 const cores = Math.min(availableParallelism(), 6);
 
-/** How many test files of each stage run at a time. Most tests spend more time waiting than computing. */
-export const workersByStage: readonly number[] = [3 * cores, cores + 2, 2, 4 * cores, cores, 1];
+/** The stages in their order, and how many test files of each run at a time. */
+export const workersByStage = {
+  /** More workers than cores would only slow each test down, and each worker warms up its own JIT compiler. */
+  computing: cores,
+  /** These tests wait for brokers and timers much of the time. */
+  sockets: 3 * cores,
+  /** These tests wait for downloads and other programs. */
+  tools: cores + 2,
+  browsers: 2,
+  /** These tests mostly wait for timeouts. */
+  faults: 4 * cores,
+  /** Each file needs a whole core, because its concurrent calls must be answered promptly. */
+  prompt: cores,
+  alone: 1,
+} as const;
+
+export type Stage = keyof typeof workersByStage;
 
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
@@ -111,9 +126,10 @@ const standalone = { brokers: 1 } as const;
 // The runtime affects the transport, not the protocol. These runs and the proxied ones therefore cover every pair of
 // runtime and transport on a cluster, and a standalone broker only on Node.
 const contractRuns: Run[] = [
-  ...runtimes.map(
-    (runtime): Run => ({ run: { runtime, ...cluster }, tier: runtime === "node" ? "quick" : "extended" }),
-  ),
+  // In its suite's stage, this run would be the only one of `npm test`, and leave a core idle.
+  { run: { runtime: "node", ...cluster }, tier: "quick", stage: "computing" },
+  { run: { runtime: "deno", ...cluster } },
+  { run: { runtime: "bun", ...cluster } },
   { run: { runtime: "deno", ...cluster, transport: "node", share: [0, 3] } },
   { run: { runtime: "bun", ...cluster, transport: "node", share: [1, 3] } },
   { run: { runtime: "node", ...cluster, transport: "node" }, tier: "exhaustive" },
@@ -150,6 +166,7 @@ const producerPage = "test/package/examples/producer-page.test.ts";
 const coverageTest = "test/package/source-maps.test.ts";
 const storedScenarios = "test/simulation/random/stored.slow.test.ts";
 const browserContract = "test/runtimes/browser/contract.test.ts";
+const browserFailures = "test/runtimes/browser/failures.test.ts";
 const webKitTest = "test/runtimes/browser/webkit.test.ts";
 /** These faults concern the protocol, whose code is the same on every runtime. */
 const protocolFaults = ["test/integration/faults/{accounting,load,malformed-responses,ownership}.test.ts"];
@@ -160,24 +177,24 @@ const largeYoungGeneration = ["--min-semi-space-size=64"];
 
 export const suites: Readonly<Record<string, Suite>> = {
   checks: {
-    stage: 0,
+    stage: "computing",
     test: { include: ["test/package/checks/*.test.ts"], maxConcurrency: 2 },
     runs: [{ run: {}, tier: "static" }],
   },
   contract: {
-    stage: 0,
+    stage: "sockets",
     executesOnRuntime: true,
     test: { include: ["test/contract/*.test.ts"] },
     runs: realBrokers ? onEachRuntime({}, { tier: "quick" }) : contractRuns,
   },
   unit: {
-    stage: 0,
+    stage: "computing",
     buildsOnDemand: true,
     test: { include: ["test/unit/**/*.test.ts"], setupFiles: fakeTime },
     runs: dividedRuns("test/unit", { rest: { include: taggedUnitFiles } }),
   },
   simulation: {
-    stage: 0,
+    stage: "computing",
     buildsOnDemand: true,
     // Simulated processes have their own module state, so test files can share a worker and its bundles.
     test: {
@@ -189,17 +206,17 @@ export const suites: Readonly<Record<string, Suite>> = {
     runs: [
       ...dividedRuns("test/simulation", { slow: { exclude: [storedScenarios] } }),
       // This long file uses the core that the browsers leave idle.
-      { run: {}, label: "stored", stage: 2, include: [storedScenarios] },
+      { run: {}, label: "stored", stage: "browsers", include: [storedScenarios] },
     ],
   },
   lifetime: {
-    stage: 0,
+    stage: "computing",
     buildsOnDemand: true,
     test: { include: ["test/simulation/lifetime/*.test.ts"], isolate: false, execArgv: largeYoungGeneration },
     runs: singleRun,
   },
   promises: {
-    stage: 0,
+    stage: "computing",
     executesOnRuntime: true,
     buildsOnDemand: true,
     test: {
@@ -211,70 +228,87 @@ export const suites: Readonly<Record<string, Suite>> = {
     runs: [
       { run: {}, tier: "quick", exclude: [slowFiles] },
       { ...slowRun("test/promises"), exclude: [realSockets] },
-      { run: { transport: "node" }, include: [realSockets] },
+      { run: { transport: "node" }, stage: "prompt", include: [realSockets] },
     ],
   },
-  load: { stage: 0, test: { include: ["test/stress/load/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
-  stored: { stage: 0, test: { include: ["test/stored/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
-  cli: { stage: 0, test: { include: ["test/integration/cli/**/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
-  shell: { stage: 0, test: { include: ["test/integration/shell/*.test.ts"] }, runs: singleRun },
+  load: {
+    stage: "computing",
+    test: { include: ["test/stress/load/*.test.ts"], setupFiles: fakeTime },
+    runs: singleRun,
+  },
+  stored: { stage: "computing", test: { include: ["test/stored/*.test.ts"], setupFiles: fakeTime }, runs: singleRun },
+  cli: {
+    stage: "sockets",
+    test: { include: ["test/integration/cli/**/*.test.ts"], setupFiles: fakeTime },
+    runs: singleRun,
+  },
+  shell: { stage: "sockets", test: { include: ["test/integration/shell/*.test.ts"] }, runs: singleRun },
   sweep: {
-    stage: 0,
+    stage: "sockets",
     test: { include: ["test/integration/sweep/*.test.ts"], maxConcurrency: 8 },
     runs: onEachRuntime(),
   },
   package: {
-    stage: 1,
+    stage: "tools",
     test: { include: ["test/package/*.test.ts"], testTimeout: 600_000, maxConcurrency: 2 },
     runs: [
       { run: {}, exclude: [coverageTest] },
       { run: {}, label: "coverage", include: [coverageTest], tier: "exhaustive" },
     ],
   },
-  workers: { stage: 1, test: { include: ["test/runtimes/workers/*.test.ts"] }, runs: singleRun },
+  workers: { stage: "tools", test: { include: ["test/runtimes/workers/*.test.ts"] }, runs: singleRun },
   versions: {
-    stage: 1,
+    stage: "tools",
     test: { include: ["test/package/versions/*.test.ts"], maxConcurrency: 4 },
     runs: [...onEachRuntime(), ...weekly(onEachRuntime({ releases: "older" }, { label: "older" }))],
   },
-  smoke: { stage: 0, test: { include: ["test/runtimes/smoke.test.ts"] }, runs: onEachRuntime({}, { tier: "quick" }) },
+  smoke: {
+    stage: "computing",
+    test: { include: ["test/runtimes/smoke.test.ts"] },
+    runs: onEachRuntime({}, { tier: "quick" }),
+  },
   runtimes: {
-    stage: 1,
+    stage: "tools",
     test: { include: ["test/runtimes/*.test.ts"], exclude: ["**/smoke.test.ts"] },
     runs: onEachRuntime(),
   },
   examples: {
-    stage: 1,
+    stage: "tools",
     test: { include: ["test/package/examples/*.test.ts", "packages/*/*.test.ts"] },
     runs: [{ run: {}, exclude: [producerPage] }, ...onEachRuntime({}, { include: [producerPage] })],
   },
-  docs: { stage: 1, test: { include: ["test/package/docs/*.test.ts"], maxConcurrency: 2 }, runs: singleRun },
+  docs: { stage: "tools", test: { include: ["test/package/docs/*.test.ts"], maxConcurrency: 2 }, runs: singleRun },
   proxies: {
-    stage: 0,
+    stage: "sockets",
     executesOnRuntime: true,
     test: { include: ["test/interop/proxies/*.test.ts"] },
     runs: [...onEachRuntime({ proxy: "envoy" }), ...weekly(onEachRuntime()), ...proxiedContractRuns],
   },
   browser: {
-    stage: 1,
+    stage: "tools",
     test: { include: ["test/runtimes/browser/*.test.ts"] },
     runs: [
-      { run: { browser: "chromium" }, exclude: [webKitTest, browserContract] },
-      // The contract's concurrent cases, and Firefox under Playwright, need a core of their own.
-      { run: { browser: "chromium", share: [0, 2] }, label: "contract", stage: 2, include: [browserContract] },
+      { run: { browser: "chromium" }, exclude: [webKitTest, browserContract, browserFailures] },
+      // Many concurrent calls, and Firefox under Playwright, need a core of their own.
+      {
+        run: { browser: "chromium", share: [0, 2] },
+        label: "concurrent",
+        stage: "browsers",
+        include: [browserContract, browserFailures],
+      },
       // In the framework examples, the client runs on the server.
-      { run: { browser: "firefox", share: [1, 2] }, stage: 2, exclude: [webKitTest, "**/frameworks.test.ts"] },
+      { run: { browser: "firefox", share: [1, 2] }, stage: "browsers", exclude: [webKitTest, "**/frameworks.test.ts"] },
       { run: { browser: "webkit" }, include: [webKitTest], tier: "exhaustive" },
     ],
   },
-  wasm: { stage: 1, test: { include: ["test/runtimes/wasm/*.test.ts"] }, runs: weekly(singleRun) },
+  wasm: { stage: "tools", test: { include: ["test/runtimes/wasm/*.test.ts"] }, runs: weekly(singleRun) },
   "contract-edge": {
-    stage: 0,
+    stage: "sockets",
     test: { include: ["test/runtimes/contract-edge/*.test.ts"] },
     runs: realBrokers ? edgeHosts : edgeRuns,
   },
   interop: {
-    stage: 1,
+    stage: "tools",
     executesOnRuntime: true,
     test: {
       include: ["test/interop/*.test.ts"],
@@ -285,7 +319,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     runs: onNodeByDefault(),
   },
   conformance: {
-    stage: 5,
+    stage: "alone",
     test: { include: ["test/interop/conformance/*.test.ts"], testTimeout: 240_000 },
     runs: weekly([
       ...onEachRuntime({ transport: "socket" }),
@@ -293,7 +327,7 @@ export const suites: Readonly<Record<string, Suite>> = {
     ]),
   },
   faults: {
-    stage: 3,
+    stage: "faults",
     executesOnRuntime: true,
     test: { include: ["test/integration/faults/*.test.ts"], testTimeout: 60_000 },
     runs: [
@@ -310,12 +344,11 @@ export const suites: Readonly<Record<string, Suite>> = {
     ],
   },
   errors: {
-    // Each file needs a whole core, because its concurrent calls have short timeouts.
-    stage: 4,
+    stage: "prompt",
     executesOnRuntime: true,
     test: { include: ["test/contract/errors/*.test.ts"], maxConcurrency: 16 },
     runs: [...onNodeByDefault(), { run: { runtime: "node", transport: "node" }, tier: "exhaustive" }],
   },
   // Runs alone, because its fault-free phase is only free of faults if no call times out.
-  soak: { stage: 5, test: { include: ["test/stress/soak/*.test.ts"], testTimeout: 330_000 }, runs: singleRun },
+  soak: { stage: "alone", test: { include: ["test/stress/soak/*.test.ts"], testTimeout: 330_000 }, runs: singleRun },
 };
