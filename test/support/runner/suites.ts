@@ -74,8 +74,10 @@ export interface Suite {
 
 const cores = Math.min(availableParallelism(), 6);
 
+type Stage = "computing" | "sockets" | "tools" | "browsers" | "faults" | "prompt" | "alone";
+
 /** The stages in their order, and how many test files of each run at a time. */
-export const workersByStage = {
+export const workersByStage: Readonly<Record<Stage, number>> = {
   /** More workers than cores would only slow each test down, and each worker warms up its own JIT compiler. */
   computing: cores,
   /** These tests wait for brokers and timers much of the time. */
@@ -88,9 +90,7 @@ export const workersByStage = {
   /** Each file needs a whole core, because its concurrent calls must be answered promptly. */
   prompt: cores,
   alone: 1,
-} as const;
-
-export type Stage = keyof typeof workersByStage;
+};
 
 const onEachRuntime = (run: Parameters = {}, rest: Omit<Run, "run"> = {}): Run[] =>
   runtimes.map((runtime) => ({ run: { runtime, ...run }, ...rest }));
