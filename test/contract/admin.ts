@@ -1,6 +1,6 @@
 import { Code, type ConnectError } from "@connectrpc/connect";
 import type { Admin } from "@danube-messaging/client/admin";
-import { numberedTexts, take } from "../support/collect.ts";
+import { numberedTexts, take, textsOf } from "../support/collect.ts";
 import { codeOf, equal, eventually, ok, rejection } from "./assert.ts";
 import { reliableTopic } from "./consumers/reliable-topic.ts";
 import type { Case } from "./fixture.ts";
@@ -128,6 +128,25 @@ const cases: Case[] = [
       await subscriptions.setFailurePolicy(request.topic, request.subscription, { maxRedeliveryCount: 2 });
       await eventually(window, 25, "the window");
       equal(await subscriptions.exists(request.topic, request.subscription), false);
+    },
+  },
+  {
+    name: "a subscription whose policy precedes it starts at an offset, and then keeps its position",
+    async run(context) {
+      const options = { topic: context.topic("prepared"), subscription: context.subscription(), from: 1 };
+      const { sendAll } = await reliableTopic(context, "prepared");
+      await sendAll(["a", "b", "c"]);
+      await context.admin().subscriptions.setFailurePolicy(options.topic, options.subscription, {});
+      for (const [next, expected] of [
+        ["d", "b"],
+        ["e", "c"],
+      ] as const) {
+        const consumer = await context.connect().subscribe({ ...options, type: "exclusive" });
+        // Without a new message, a wrong position would show only as a timeout.
+        await sendAll([next]);
+        equal(textsOf(await take(consumer, 1)), [expected]);
+        await consumer.close();
+      }
     },
   },
   {

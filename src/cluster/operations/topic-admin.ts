@@ -16,11 +16,13 @@ export function listedNameOf(subscription: string): string {
 
 /**
  * Whether a ListSubscriptions result contains the subscription. Returns `undefined` if the result is inconclusive,
- * because brokers truncate names at a slash. A listed subscription may have a cursor, or only a failure policy.
+ * because brokers truncate names at a slash. They do not list a subscription that has only a failure policy.
  */
 function isListed(listed: readonly string[], subscription: string): boolean | undefined {
   const listedName = listedNameOf(subscription);
-  return listed.includes(listedName) && (listedName === subscription || undefined);
+  // Nothing remains of a name that consists of slashes.
+  const mayBeListed = listedName === "" || listed.includes(listedName);
+  return mayBeListed && (listedName === subscription || undefined);
 }
 
 /** The metadata that brokers have stored for a subscription. */

@@ -72,13 +72,13 @@ function nonReliableError(topic: string, cause?: unknown): DanubeError {
   return withDetails(new DanubeError("DISPATCH_MISMATCH", message, { cause }), details);
 }
 
-/**
- * Checks whether the subscription is known not to exist. Just after loading a topic, a broker reports a subscription
- * that has a backlog in the same way as one that has only a failure policy.
- */
+/** Checks whether the subscription is known not to exist. It may have a failure policy nevertheless. */
 async function isCertainlyNew(query: RpcInvoker, topic: string, subscription: string): Promise<boolean> {
   const { hasPolicy, isListed } = await fetchSubscriptionRecord(query, topic, subscription);
-  if (hasPolicy || !isListed) {
+  if (isListed === false) {
+    return true;
+  }
+  if (hasPolicy || isListed === undefined) {
     return !hasPolicy;
   }
   // The subscription has had no consumer. Either a seek gave it a cursor, or the listed entry belongs to a deleted

@@ -82,10 +82,22 @@ test("seeks only on newly created subscriptions", async () => {
 
   await admin.subscriptions.seek(topic, "sought", 2);
   expect(await texts(await danube.subscribe({ ...sought, subscription: "sought" }), 1)).toEqual(numberedTexts(1, 2));
-  // After a restart, a subscription with a backlog looks the same.
-  await admin.subscriptions.setFailurePolicy(topic, "late", {});
-  await danube.subscribe(sought);
   expect([broker.calls("SeekSubscription"), warningsOf(danube)]).toEqual([2, []]);
+});
+
+test.each(["late", "team/late"])("%s is new if it has only a failure policy", async (subscription) => {
+  const { danube, admin, broker } = await filled(2);
+  await admin.subscriptions.setFailurePolicy(topic, subscription, {});
+  const orders = await danube.subscribe({ ...late, subscription, from: new Date(0) });
+  await broker.publish(topic, "message 2");
+  expect(await texts(orders, 1)).toEqual(numberedTexts(1));
+});
+
+test.each(["late", "team/late", "/"])("%s is not new once it has had a consumer", async (subscription) => {
+  const { danube, broker } = await filled(2);
+  await (await danube.subscribe({ ...late, subscription })).close();
+  const orders = await danube.subscribe({ ...late, subscription, from: 1 });
+  expect([broker.calls("SeekSubscription"), await texts(orders, 1)]).toEqual([0, numberedTexts(1)]);
 });
 
 test.each(["beginning", new Date()] as const)("keeps the backlog after a restart (from: %s)", async (from) => {
