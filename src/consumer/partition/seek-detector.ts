@@ -13,7 +13,8 @@ const establishedAfterMs = 1_000;
  *
  * A seek makes the broker forget the consumer, but leaves its stream open (`seek-leaves-stream-open`). A crash or a restart
  * breaks the connection, and a move or a CloseConsumer ends the stream. The only other cause is that the first Subscribe
- * calls after a load have overlapped, which affects only a new consumer.
+ * calls after a load have overlapped, which affects only a new consumer. A paused consumer has no stream that could end,
+ * and is also forgotten when it expires or its broker restarts, so it only suspects a seek.
  *
  * A session that was not reading has no such evidence. It infers a seek if the same broker, on the same connection,
  * starts again with a message that was acknowledged.
@@ -67,7 +68,7 @@ export class SeekDetector {
     if (isSeek && mayBeRepair) {
       this.#undecidedSeek = this.#openedAt;
     } else if (isSeek) {
-      reportSeek(session, this.#openedAt, this.#isEstablished);
+      reportSeek(session, this.#openedAt, this.#isEstablished && !previous.pause);
     }
     this.#progressBeforeAbsence =
       wasAbsent && !isSeek && !mayBeRepair ? session.messages?.ledger.ackProgress(true) : undefined;

@@ -473,11 +473,24 @@ scenario("close() does not let a slow Nack hit the delivery to another replica",
 // The keep-alive of a paused consumer and the session's health check take turns, and either may notice the seek first.
 scenario.each([0, 400, 800, 1_200, 1_600])("a paused replica follows a seek after %i ms", async (sim, ms) => {
   const { admin, occupy, send } = await startQueue(sim);
-  const { busy, free } = await occupy({}, ["long 600"]);
-  await send("a", "b", "c", "d");
+  const { busy, free } = await occupy({}, ["a", "b", "long 20"]);
+  await send("c", "d");
   await sim.sleep(10_000 + ms);
   await free.jobs.close();
-  await admin.subscriptions.seek(topic, subscription, 1);
+  await admin.subscriptions.seek(topic, subscription, 0);
   await sim.sleep(15_000);
-  expect(busy.own).toEqual(["long", "a", "b", "c", "d"]);
+  expect(busy.own).toEqual(["a", "b", "long", "a", "b", "c", "d"]);
+});
+
+scenario("a paused replica whose consumer has expired does not abort its job", async (sim) => {
+  const { occupy, send, finished } = await startQueue(sim, { policy: { ackTimeoutMs: 600_000 } });
+  const { busy, free } = await occupy({}, ["long 100"]);
+  await send("a", "b", "c", "d");
+  await sim.sleep(10_000);
+  await free.jobs.close();
+  busy.app.pause();
+  await sim.sleep(45_000);
+  busy.app.resume();
+  await sim.sleep(60_000);
+  expect([busy.own, finished.toSorted()]).toEqual([["long"], ["a", "b", "c", "d", "long"]]);
 });
