@@ -20,10 +20,10 @@ export interface IdleSubscriptions {
   readonly at: number;
 }
 
-/** Whether nothing has been written since the last export, as after a failover that has lost the rest of the log. */
-export async function endsAtExport(calls: CursorCalls): Promise<boolean> {
+/** Returns the last export if nothing has been written since, as after a failover that has lost the rest of the log. */
+export async function findExportAtEnd(calls: CursorCalls): Promise<ExportedLog | undefined> {
   const [exported, range] = await Promise.all([calls.exported(), calls.range()]);
-  return exported !== undefined && range !== undefined && endOf(range, exported) === exported.end;
+  return exported && range && endOf(range, exported) === exported.end ? exported : undefined;
 }
 
 /** Whether the former owner has acknowledged a message after its last export. `undefined` means that this is unknown. */

@@ -20,7 +20,7 @@ import { rangeBetween, republishAdvice } from "../../provisioning/cursors/loss-r
 import { findStoredType } from "../../provisioning/stored-type.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import {
-  endsAtExport,
+  findExportAtEnd,
   findIdle,
   hasUnexported,
   type IdleSubscriptions,
@@ -46,7 +46,7 @@ export async function findSuspects(
   // Without the list, only the `admin` option can find out more.
   const existing = unloaded.filter((name) => (stored ? stored.subscriptions.includes(name) : admin !== undefined));
   const calls = createCursorCalls(cluster, topic, ownerInvokerOf(admin), signal);
-  return existing.length > 0 && (await attemptCheck(() => endsAtExport(calls), signal)) ? existing : [];
+  return existing.length > 0 && (await attemptCheck(() => findExportAtEnd(calls), signal)) ? existing : [];
 }
 
 /** Repairs the cursors of a reliable topic or partition on one new owner. No method rejects. */
@@ -84,7 +84,8 @@ export class CursorRepair {
     const repair = () => repairBeforeSending(calls, arrival, this.#exported, names, exists);
     const result = isExported ? undefined : await attemptCheck(repair, signal);
     this.#isUnchecked = !isExported && !result && arrival.isOwnerLost;
-    this.#unaware = result?.withoutConsumer ?? [];
+    // The proof compares publish times, so after a planned move it only shows that the producers' clocks differ.
+    this.#unaware = arrival.isOwnerLost ? (result?.withoutConsumer ?? []) : [];
     this.#suspects = names.filter((name) => !result?.moved.includes(name));
   }
 
@@ -107,13 +108,7 @@ export class CursorRepair {
         this.#report(unattended, exported.end);
       }
     }
-    // A producer that has seen no change of owner suspects a failover only while the log looks like one.
-    const isSuspected =
-      this.#suspects.length > 0 &&
-      (this.#arrival.kind === "move" || (await attemptCheck(() => endsAtExport(calls), signal)));
-    this.#idle = isSuspected
-      ? await attemptCheck(() => findIdle(calls, this.#exported, this.#suspects), signal)
-      : undefined;
+    this.#idle = this.#suspects.length > 0 ? await attemptCheck(() => this.#findIdle(calls), signal) : undefined;
     return this.#idle !== undefined;
   }
 
@@ -123,6 +118,15 @@ export class CursorRepair {
     const { moved = [], skipping = [], start = 0 } = (await attemptCheck(repair, signal)) ?? {};
     this.#report(skipping, start);
     return moved;
+  }
+
+  async #findIdle(calls: CursorCalls): Promise<IdleSubscriptions | undefined> {
+    if (this.#arrival.kind === "move") {
+      return findIdle(calls, this.#exported, this.#suspects);
+    }
+    // A producer that has seen no change of owner suspects a failover only while the log looks like one.
+    const exported = await findExportAtEnd(calls);
+    return exported && findIdle(calls, exported, this.#suspects);
   }
 
   async #exists(name: string, signal: AbortSignal): Promise<boolean> {

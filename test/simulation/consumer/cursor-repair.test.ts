@@ -567,3 +567,28 @@ scenario("a consumer that has come and gone since a producer's start does not ma
   await expectHandled([...texts("first", 5), "new 0"]);
   expect(seeks()).toBe(0);
 });
+
+scenario("a producer that starts after the failover repairs a log of one exported message", async (sim) => {
+  const { consume, produce, failOverWithoutConsumer, expectHandled } = await start(sim, 1);
+  (await failOverWithoutConsumer(30)).app.kill();
+  const { send } = await produce({ subscriptions: [billing] });
+  await send("new", 5);
+  await sim.sleep(5_000);
+  await consume();
+  await expectHandled(texts("new", 5));
+});
+
+scenario("a producer whose clock is ahead reports no loss after a planned move", async (sim) => {
+  const { cluster, consume, produce, publish, expectHandled } = await start(sim, 7);
+  await (await consume()).orders.close();
+  const app = sim.spawn();
+  app.skewClock(5_000);
+  const { send } = await produce({}, app);
+  await send("old", 3);
+  await publish("other", 1);
+  await cluster.moveTopic(topic, 2);
+  await send("new", 1);
+  await consume();
+  await expectHandled([...texts("old", 3), "other 0", "new 0"]);
+  expect(app.warnings()).toEqual([]);
+});

@@ -14,6 +14,8 @@ export class EventLoop {
   readonly clock: Clock;
   readonly handles: Set<Handle> = new Set();
   state: "running" | "paused" | "killed" = "running";
+  /** How far the wall clock of the process is ahead. */
+  skewMs = 0;
   /** Called after each timer and I/O callback, before microtasks run. */
   afterCallback: (() => void) | undefined;
   #overdue = { timers: [] as (() => void)[], io: [] as (() => void)[] };

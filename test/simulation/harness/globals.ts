@@ -28,7 +28,8 @@ const maxTimerMs = 2 ** 31 - 1;
 
 /** Creates the globals of a process. `output` collects what the process prints. */
 export function createGlobals(currentLoop: () => EventLoop, random: Random, output: string[]): Globals {
-  const { clock } = currentLoop();
+  const firstLoop = currentLoop();
+  const { clock } = firstLoop;
   const startedAt = clock.now;
   // Node treats a delay that is out of range as 1 ms.
   const delayOf = (ms = 1) => (ms >= 1 && ms <= maxTimerMs ? Math.trunc(ms) : 1);
@@ -42,7 +43,7 @@ export function createGlobals(currentLoop: () => EventLoop, random: Random, outp
     clearTimeout: clear,
     clearInterval: clear,
     performance: { now: () => clock.now - startedAt },
-    Date: dateClass(() => Math.floor(epochMs + clock.now)),
+    Date: dateClass(() => Math.floor(epochMs + clock.now + firstLoop.skewMs)),
     seededRandom: random.next,
     crypto: seededCrypto(random),
     console: { log: print, warn: print, error: print },

@@ -79,6 +79,11 @@ export class Process<Modules> {
     this.loop.resume();
   }
 
+  /** Sets the wall clock of this process ahead of the others. */
+  skewClock(ms: number): void {
+    this.loop.skewMs = ms;
+  }
+
   /** Calls `listener` after each timer and I/O callback, before microtasks run. Replaces the previous listener. */
   afterEachCallback(listener: (() => void) | undefined): void {
     this.loop.afterCallback = listener;
