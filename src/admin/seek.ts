@@ -1,5 +1,10 @@
 import { seekSubscription } from "../../gen/danube_admin/danube_admin_wire.ts";
-import { fetchStoredRange, readStoredMessages, type StoredRange } from "../cluster/operations/stored-log.ts";
+import {
+  fetchStoredRange,
+  fetchWholeRange,
+  readStoredMessages,
+  type StoredRange,
+} from "../cluster/operations/stored-log.ts";
 import { DanubeError } from "../errors.ts";
 import { describe } from "../lib/check.ts";
 import { classOf } from "../lib/cross-realm.ts";
@@ -43,7 +48,7 @@ export function publishTimeOf(time: number): Date {
 
 /** Moves a subscription's cursor on the owner of one partition. Returns the next offset. */
 export async function seek(invoke: RpcInvoker, topic: string, subscription: string, target: Position): Promise<number> {
-  const range = await fetchStoredRange(invoke, topic);
+  const range = await (target === "beginning" || target === 0 ? fetchStoredRange : fetchWholeRange)(invoke, topic);
   const { first, end, firstAt = 0 } = range;
   const move = async (position: { toOffset: bigint } | { toTimestampNs: bigint }) =>
     Number((await invoke(seekSubscription, { topic, subscription, ...position })).resolvedOffset);

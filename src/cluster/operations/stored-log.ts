@@ -24,19 +24,23 @@ export interface StoredRange {
   lastAt: number | undefined;
 }
 
+/** Makes a single attempt, so it takes less time than `fetchStoredRange` and may lack more. */
+export async function sampleStoredRange(query: RpcInvoker, name: string): Promise<StoredRange> {
+  const { hasMessages, minOffset, maxOffset, ...times } = await query(getTopicTimeRange, { name });
+  return {
+    end: hasMessages || maxOffset > 0n ? Number(maxOffset) + 1 : 0,
+    first: Number(minOffset),
+    firstAt: Number(times.earliestPublishTime) || undefined,
+    lastAt: Number(times.latestPublishTime) || undefined,
+  };
+}
+
 /** @param isLocal Whether the log is known to have no part in object storage, which a second read might find. */
 export async function fetchStoredRange(query: RpcInvoker, name: string, isLocal = false): Promise<StoredRange> {
   for (let attempt = 1; ; attempt++) {
-    const { hasMessages, minOffset, maxOffset, ...times } = await query(getTopicTimeRange, { name });
-    const range: StoredRange = {
-      end: hasMessages || maxOffset > 0n ? Number(maxOffset) + 1 : 0,
-      first: Number(minOffset),
-      firstAt: Number(times.earliestPublishTime) || undefined,
-      lastAt: Number(times.latestPublishTime) || undefined,
-    };
-    // A broker that cannot read the newest message reports the oldest message instead.
-    const isConfirmed = maxOffset > minOffset || attempt > 1;
-    const isEmpty = range.end === 0 || (isLocal && !hasMessages);
+    const range = await sampleStoredRange(query, name);
+    const isConfirmed = !mayHideEnd(range) || attempt > 1;
+    const isEmpty = range.end === 0 || (isLocal && range.firstAt === undefined && range.lastAt === undefined);
     if (isEmpty || (range.firstAt !== undefined && isConfirmed) || attempt === maxAttempts) {
       return range;
     }
@@ -49,6 +53,30 @@ export async function fetchStoredRange(query: RpcInvoker, name: string, isLocal 
 /** Whether `end` is wrong, because the newest message has come from the write buffer, which reports every offset as 0. */
 export function lacksOffsets({ end, first, firstAt, lastAt }: StoredRange): boolean {
   return end > 0 && end <= first + 1 && firstAt !== lastAt;
+}
+
+/**
+ * Whether `end` may be wrong. A broker that cannot read the newest message in time reports the oldest one instead, which
+ * looks like a log of one message. It has to read a log from its start, unless the topic has had a send since it was loaded.
+ */
+export function mayHideEnd({ first, end }: Pick<StoredRange, "first" | "end">): boolean {
+  return end === first + 1;
+}
+
+/** Like `fetchStoredRange`, but rejects if the log has a message after the reported end. That proof needs `ReadPayload`. */
+export async function fetchWholeRange(query: RpcInvoker, topic: string): Promise<StoredRange> {
+  const range = await fetchStoredRange(query, topic);
+  const peek = () => query(peekMessages, { topic, startOffset: BigInt(range.end), count: 1 }).catch(() => {});
+  if (!mayHideEnd(range) || !(await peek())?.messages.length) {
+    return range;
+  }
+  // That message may have just been sent.
+  const latest = await fetchStoredRange(query, topic);
+  if (mayHideEnd(latest)) {
+    const message = `the broker could not read the end of ${topic} in time; try again after the topic's next message`;
+    throw new DanubeError("UNAVAILABLE", message, { retryable: false });
+  }
+  return latest;
 }
 
 /** Reads between one and `count` messages. The log must have a message at `offset` or later. */

@@ -36,7 +36,7 @@ export async function hasConnectedConsumer(
 }
 
 /** `end` is infinite if the log has messages, but the broker does not report their offsets. */
-export interface SubscriptionPosition extends Pick<StoredRange, "end" | "firstAt"> {
+export interface SubscriptionPosition extends Pick<StoredRange, "first" | "end" | "firstAt"> {
   backlog: number | undefined;
 }
 
@@ -61,7 +61,7 @@ export async function fetchPosition(
   const [range, response] = responses;
   const end = lacksOffsets(range) ? Number.POSITIVE_INFINITY : range.end;
   const { status, backlog } = toDiagnosis(response, subscription);
-  return { end, firstAt: range.firstAt, backlog: status === "unknown" ? undefined : backlog };
+  return { first: range.first, end, firstAt: range.firstAt, backlog: status === "unknown" ? undefined : backlog };
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { StoredRange } from "../../cluster/operations/stored-log.ts";
+import { mayHideEnd, type StoredRange } from "../../cluster/operations/stored-log.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import {
   attemptCheck,
@@ -24,11 +24,15 @@ const maxShutdownMs = 30_000;
 /** Between its exported end and this many messages before its head, a new owner's log cannot be read. */
 const cachedMessages = 1_024;
 
-/** What a session knows when it finds that its topic has a new owner. */
+/** What a session knows when it finds that its topic has been loaded again. */
 export interface OwnerChange {
   readonly owner: Owner;
-  /** Whether the former owner was lost. An evicted broker instead ends its streams, as in a planned move. */
-  readonly isFailover: boolean;
+  /**
+   * - `"failover"`: the former owner was lost.
+   * - `"move"`: it has ended its streams, which an evicted broker does too.
+   * - `"restart"`: the owner is the same, but has forgotten the consumer while it was out of reach.
+   */
+  readonly kind: "failover" | "move" | "restart";
   /** The offset is -1 unless the session has received a message from the log of the former owner. */
   readonly position: Pick<LogPosition, "offset" | "publishTime" | "oldLogTime">;
   /** When the former owner last confirmed the consumer, in milliseconds since the epoch, or infinity if it never has. */
@@ -41,7 +45,9 @@ export interface OwnerChange {
 export interface CursorCheck {
   /** Whether the log is proven to lack a message that the session has received. */
   readonly isLogLost: boolean;
-  /** The offset at which the log continues, if it may have been replaced. */
+  /** Whether there is a sign that the log has been replaced. */
+  readonly mayBeReplaced: boolean;
+  /** The offset at which the log continues if it has been replaced. */
   readonly start: number | undefined;
   /** Whether the cursor may still be ahead of `start`. */
   readonly maySkip: boolean;
@@ -49,12 +55,12 @@ export interface CursorCheck {
   readonly needsReplica?: boolean;
 }
 
-const intact: CursorCheck = { isLogLost: false, start: undefined, maySkip: false };
+const intact: CursorCheck = { isLogLost: false, mayBeReplaced: false, start: undefined, maySkip: false };
 
 /**
- * A workaround for `cursor-is-stored-late`. After a failover, the stored cursor can be ahead of the new log, and the
- * subscription then skips new messages. This moves it back to the start of that log. Call it before Subscribe, because
- * the first replica that connects ends the repair for all others. Never rejects.
+ * A workaround for `cursor-is-stored-late`. After a failover, or a restart that has lost the log, the stored cursor can
+ * be ahead of the new log, and the subscription then skips new messages. This moves it back to the start of that log.
+ * Call it before Subscribe, because the first replica that connects ends the repair for all others. Never rejects.
  */
 export async function repairCursor(
   session: SessionView,
@@ -82,16 +88,16 @@ class Repair {
 
   /** Resolves with `undefined` if the client may not make a call, or cannot decide. */
   async run(): Promise<CursorCheck | undefined> {
-    const { isFailover, position } = this.#change;
+    const { kind, position } = this.#change;
     this.#exported = await this.#calls.exported();
     const exportedEnd = this.#exported?.end ?? 0;
     // A planned move exports the whole log. With local storage, it makes a log of one message look like an empty one.
-    if (!isFailover && position.offset < Math.max(1, exportedEnd)) {
+    if (kind !== "failover" && position.offset < Math.max(1, exportedEnd)) {
       return intact;
     }
     const range = await this.#calls.range();
     const end = range && endOf(range, this.#exported);
-    if (!range || end === undefined) {
+    if (!range || end === undefined || (kind === "restart" && mayHideEnd(range))) {
       // The end of an exported log can be read from the write buffer, which would also have restored the rest.
       return range && position.offset < exportedEnd ? intact : undefined;
     }
@@ -104,24 +110,24 @@ class Repair {
   }
 
   unfinished(): CursorCheck {
-    const maySkip = this.#isLogLost || this.#change.isFailover;
-    return { isLogLost: this.#isLogLost, start: maySkip ? this.#exported?.end : undefined, maySkip };
+    const mayBeReplaced = this.#isLogLost || this.#change.kind === "failover";
+    return { isLogLost: this.#isLogLost, mayBeReplaced, start: this.#exported?.end, maySkip: true };
   }
 
   /** Whether a log that has grown past the session's position holds another message there. */
   async #isReplaced({ first, firstAt = 0, end, lastAt }: StoredRange): Promise<boolean | undefined> {
-    const { isFailover, position } = this.#change;
+    const { kind, position } = this.#change;
     const publishTime = end === position.offset + 1 ? lastAt : await this.#calls.publishTimeAt(position.offset);
     if (publishTime !== undefined) {
       return publishTime !== position.publishTime;
     }
     // An export that ends early proves nothing, because the owner may yet export what the write buffer has restored.
-    return this.#exported?.end ? undefined : isFailover && first === 0 && firstAt > position.oldLogTime;
+    return this.#exported?.end ? undefined : kind !== "move" && first === 0 && firstAt > position.oldLogTime;
   }
 
   async #withLostLog(range: StoredRange, end: number): Promise<CursorCheck | undefined> {
     const start = await this.#findStart(range, end);
-    const settled = { isLogLost: true, start: start ?? end, maySkip: false };
+    const settled = { isLogLost: true, mayBeReplaced: true, start: start ?? end, maySkip: false };
     const diagnosis = await this.#diagnose();
     if (!diagnosis) {
       return undefined;
@@ -180,7 +186,7 @@ class Repair {
       return { ...intact, needsReplica: end - diagnosis.backlog > start };
     }
     const isAtEnd = diagnosis.consumers === 0 && (await isAtOrPastEnd(this.#calls, diagnosis, end, this.#exported));
-    return !isAtEnd || (await this.#seek(end)) ? { ...intact, start: end === start ? start : undefined } : undefined;
+    return !isAtEnd || (await this.#seek(end)) ? { ...intact, mayBeReplaced: end === start, start } : undefined;
   }
 
   #isUntouched(): boolean {

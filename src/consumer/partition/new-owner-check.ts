@@ -3,7 +3,8 @@ import type { Owner } from "../../cluster/routing/ownership.ts";
 import type { DanubeError } from "../../errors.ts";
 import { now } from "../../lib/time.ts";
 import { sleep } from "../../lib/timers.ts";
-import { type CursorCheck, repairCursor } from "./cursor-repair.ts";
+import type { ConsumerStream } from "./consumer-stream.ts";
+import { type CursorCheck, type OwnerChange, repairCursor } from "./cursor-repair.ts";
 import type { FailoverReporter } from "./failover-reporter.ts";
 import type { SessionView } from "./interfaces.ts";
 import type { Membership } from "./membership.ts";
@@ -11,7 +12,10 @@ import type { Membership } from "./membership.ts";
 /** How long a session leaves the first Subscribe to a replica that can repair the cursor. It exceeds the default backoff. */
 const replicaWaitMs = 3_000;
 
-/** Has a session repair its cursor before it subscribes at a new owner, and keeps the result for its next stream. */
+/**
+ * Has a session repair its cursor before it subscribes at a new owner, or at one that has restarted, and keeps the result
+ * for its next stream.
+ */
 export class NewOwnerCheck {
   readonly #session: SessionView;
   readonly #membership: Membership;
@@ -20,6 +24,10 @@ export class NewOwnerCheck {
   #openedAt = Number.NEGATIVE_INFINITY;
   /** When the latest health check was sent that the former owner has confirmed. */
   #servedAt = Number.NEGATIVE_INFINITY;
+  /** When the latest failure since the last stream was noticed. */
+  #failedAt = Number.NEGATIVE_INFINITY;
+  /** The earliest time at which the latest failed attempt can have begun. A suspended process notices a failure late. */
+  #attemptedAt = Number.NEGATIVE_INFINITY;
   /** Whether the owner was down while the session waited for its first stream. */
   #hasStartedInOutage = false;
 
@@ -35,6 +43,8 @@ export class NewOwnerCheck {
 
   onRetry(error: DanubeError): void {
     this.#hasStartedInOutage ||= !this.#session.stream && isOwnerDown(error);
+    this.#attemptedAt = this.#failedAt;
+    this.#failedAt = now();
   }
 
   /** Returns `undefined` if there is nothing to check. */
@@ -42,7 +52,11 @@ export class NewOwnerCheck {
     const { stream, options } = this.#session;
     const hasSeenFailover = !stream && this.#hasStartedInOutage && Number.isFinite(options.cursors?.maxTenureMs(owner));
     const change = hasSeenFailover ? "failover" : this.#failovers.changeTo(owner);
-    return change && this.#repair(owner, change === "failover", signal);
+    if (change) {
+      return this.#repair(owner, change, signal);
+    }
+    const wasOutOfReach = stream && (this.#failovers.isBrokerLost || stream.isConnectionReplaced());
+    return wasOutOfReach ? this.#repair(owner, "restart", signal) : undefined;
   }
 
   /** Returns the result for a stream that has just opened, if it is the first one with its broker. */
@@ -51,11 +65,12 @@ export class NewOwnerCheck {
     const check = latest && latest.owner.brokerUrl === owner.brokerUrl ? latest.check : undefined;
     this.#latest = undefined;
     this.#openedAt = now();
-    this.#failovers.position.isOutdated ||= check !== undefined && (check.maySkip || check.start !== undefined);
+    this.#failedAt = Number.NEGATIVE_INFINITY;
+    this.#failovers.position.isOutdated ||= check?.mayBeReplaced === true;
     return check;
   }
 
-  async #repair(owner: Owner, isFailover: boolean, signal: AbortSignal): Promise<void> {
+  async #repair(owner: Owner, kind: OwnerChange["kind"], signal: AbortSignal): Promise<void> {
     const { cursors } = this.#session.options;
     // A topic that has been recreated has new cursors.
     const wasDeleted = cursors !== undefined && cursors.missingAt() > this.#openedAt;
@@ -63,13 +78,18 @@ export class NewOwnerCheck {
       return this.#failovers.onTopicDeleted();
     }
     const { offset, publishTime, oldLogTime, isOutdated } = this.#failovers.position;
-    if (!cursors || (!isFailover && (offset < 0 || isOutdated))) {
+    if (!cursors || (kind !== "failover" && (offset < 0 || isOutdated))) {
+      return;
+    }
+    if (kind === "restart" && !(await this.#mayHaveReloadedLog(signal))) {
       return;
     }
     const position = { offset: isOutdated ? -1 : offset, publishTime, oldLogTime };
-    const maxTenureMs = () => Math.min(cursors.maxTenureMs(owner), now() - this.#servedAt);
+    // Lookups name a broker that is restarting as the owner throughout, so only the failed attempts date its return.
+    const loadedAfter = Math.max(this.#servedAt, kind === "restart" ? this.#attemptedAt : Number.NEGATIVE_INFINITY);
+    const maxTenureMs = () => Math.min(cursors.maxTenureMs(owner), now() - loadedAfter);
     const servedAt = Number.isFinite(this.#servedAt) ? Date.now() - (now() - this.#servedAt) : Number.POSITIVE_INFINITY;
-    const change = { owner, isFailover, position, servedAt, maxTenureMs };
+    const change = { owner, kind, position, servedAt, maxTenureMs };
     // Within a client, no seek overlaps a Subscribe.
     const check = await this.#membership.withLock(signal, () =>
       repairCursor(this.#session, cursors.calls(signal), change, signal),
@@ -78,5 +98,11 @@ export class NewOwnerCheck {
     if (check.needsReplica) {
       await sleep(replicaWaitMs, signal);
     }
+  }
+
+  /** A broker that still knows the consumer has kept its topic loaded. */
+  async #mayHaveReloadedLog(signal: AbortSignal): Promise<boolean> {
+    const { dispatch, driver, stream } = this.#session;
+    return dispatch !== "non-reliable" && !(await driver.isAlive(stream as ConsumerStream, signal).catch(() => false));
   }
 }

@@ -46,6 +46,16 @@ export class FailoverHold {
     return this.#allowance-- > 0;
   }
 
+  /** Lets `count` more messages overtake the hold, beginning with those that it is holding. */
+  allow(count: number): void {
+    this.#allowance = count;
+    for (const controller of this.#held.values()) {
+      if (this.admit()) {
+        controller.abort();
+      }
+    }
+  }
+
   /** Brings the end of the hold forward. */
   endAt(time: number): void {
     this.#endsAt = Math.min(this.#endsAt, time);

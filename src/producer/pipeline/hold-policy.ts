@@ -5,7 +5,8 @@ import type { Arrival, Failover } from "../../cluster/routing/failovers.ts";
 import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
-import { prepareOwner } from "../setup/new-owner.ts";
+import { hasLostLog } from "../setup/cursor-repair.ts";
+import { type PreparedOwner, prepareOwner } from "../setup/new-owner.ts";
 import { FailoverHold, type HeldSender } from "./failover-hold.ts";
 
 export type HoldOptions = Pick<ResolvedProducerOptions, "failoverHoldMs" | "subscriptions" | "admin">;
@@ -48,9 +49,21 @@ export function holdForSubscriptions(
   }
   const remainingMs = Math.max(0, recoveredAt + waitMs - now());
   const holdsAll = waitMs > 0 || (arrival.suspects !== undefined && options.failoverHoldMs > 0);
-  const hold = new FailoverHold(arrival, sender, now() + remainingMs + maxLoadMs, holdsAll ? 0 : allowance);
+  // The first message would hide that the same broker has come back without its log.
+  const checksLog = kind !== "move" && arrival.acknowledged !== undefined && options.failoverHoldMs > 0;
+  const holdEndsAt = now() + remainingMs + maxLoadMs;
+  const hold = new FailoverHold(arrival, sender, holdEndsAt, holdsAll || checksLog ? 0 : allowance);
   const { signal, end } = timeLimit(remainingMs + maxLoadMs, cluster.closed);
-  const loading = prepareOwner(cluster, arrival, options, remainingMs, signal).then(({ areAllLoaded, finish }) => {
+
+  async function prepare(): Promise<PreparedOwner> {
+    const isLogLost = checksLog && (await hasLostLog(cluster, arrival, options, signal));
+    if (checksLog && !isLogLost) {
+      hold.allow(allowance);
+    }
+    return prepareOwner(cluster, arrival, options, { consumerWaitMs: remainingMs, isLogLost }, signal);
+  }
+
+  const loading = prepare().then(({ areAllLoaded, finish }) => {
     end();
     if (finish) {
       afterNextAck(() => {

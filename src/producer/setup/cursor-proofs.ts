@@ -1,5 +1,6 @@
 // The two ways in which a producer can prove that a cursor is ahead of the log; see cursor-repair.ts.
 
+import { mayHideEnd } from "../../cluster/operations/stored-log.ts";
 import type { Arrival } from "../../cluster/routing/failovers.ts";
 import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../provisioning/cursors/cursor-calls.ts";
 import { maxSendDelayMs } from "../../provisioning/cursors/loss-reports.ts";
@@ -11,19 +12,24 @@ const maxIdleAgeMs = 3_000;
 /** Outlasts the messages that were in flight when the producers began to wait for their checks. */
 const maxCursorReads = 5;
 
-/** Subscriptions that had neither a consumer nor a backlog before the first send. */
-export interface IdleSubscriptions {
-  readonly names: readonly string[];
-  /** The end of the log at that time. */
+interface LogEnd {
   readonly end: number;
+  /** Whether the broker may have hidden the end, which was then taken to be that of the export. */
+  readonly isEndAssumed: boolean;
+}
+
+/** Subscriptions that had neither a consumer nor a backlog before the first send, and the end of the log at that time. */
+export interface IdleSubscriptions extends LogEnd {
+  readonly names: readonly string[];
   /** The Unix time, because the monotonic clock can stop while a process is suspended. */
   readonly at: number;
 }
 
 /** Returns the last export if nothing has been written since, as after a failover that has lost the rest of the log. */
-export async function findExportAtEnd(calls: CursorCalls): Promise<ExportedLog | undefined> {
-  const [exported, range] = await Promise.all([calls.exported(), calls.range()]);
-  return exported && range && endOf(range, exported) === exported.end ? exported : undefined;
+export async function findExportAtEnd(calls: CursorCalls): Promise<(ExportedLog & LogEnd) | undefined> {
+  const [exported, range] = await Promise.all([calls.exported(), calls.sampleRange()]);
+  const isAtEnd = exported && range && endOf(range, exported) === exported.end;
+  return isAtEnd ? { ...exported, isEndAssumed: mayHideEnd(range) } : undefined;
 }
 
 /** Whether the former owner has acknowledged a message after its last export. `undefined` means that this is unknown. */
@@ -88,7 +94,7 @@ export async function findIdle(
   });
   const range = names.length > 0 ? await calls.range() : undefined;
   const end = range && endOf(range, exported);
-  return end === undefined ? undefined : { names, end, at };
+  return range && end !== undefined ? { names, end, isEndAssumed: mayHideEnd(range), at } : undefined;
 }
 
 /**
@@ -112,8 +118,11 @@ export async function repairAfterSending(
     return { start, offset: isNew ? start : idle.end };
   }
 
+  const addedCount = (range?.end ?? 0) - idle.end;
+  // Any message but the producer's own may have been there all along, behind a hidden end.
+  const hasNewMessage = idle.isEndAssumed ? addedCount === 1 : addedCount > 0;
   const skipping: string[] = [];
-  const moved = await filterAsync(range && range.end > idle.end ? idle.names : [], async (name) => {
+  const moved = await filterAsync(hasNewMessage ? idle.names : [], async (name) => {
     const isAhead = () => isPastIdleEnd(calls, idle, name, range?.end ?? 0);
     if (!(await isAhead())) {
       return false;

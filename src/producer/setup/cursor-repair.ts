@@ -49,6 +49,18 @@ export async function findSuspects(
   return existing.length > 0 && (await attemptCheck(() => findExportAtEnd(calls), signal)) ? existing : [];
 }
 
+/** Whether a broker that has loaded its topic again lacks the messages that it has acknowledged. Never rejects. */
+export async function hasLostLog(
+  cluster: Cluster,
+  arrival: Arrival,
+  { admin }: RepairOptions,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const calls = createCursorCalls(cluster, arrival.owner.topic, ownerInvokerOf(admin), signal);
+  const found = await findExportAtEnd(calls).catch(() => undefined);
+  return found !== undefined && !found.isEndAssumed && hasUnexported(arrival, found) === true;
+}
+
 /** Repairs the cursors of a reliable topic or partition on one new owner. No method rejects. */
 export class CursorRepair {
   readonly #cluster: Cluster;
@@ -70,7 +82,7 @@ export class CursorRepair {
     this.#suspects = arrival.suspects ?? [];
   }
 
-  /** Call after a change of owner, before the subscriptions are loaded, because a seek unloads them. */
+  /** Call if the log may be new, before the subscriptions are loaded, because a seek unloads them. */
   async beforeLoading(names: readonly string[], signal: AbortSignal): Promise<void> {
     const arrival = this.#arrival;
     const calls = this.#createCalls(signal);
@@ -82,7 +94,9 @@ export class CursorRepair {
     }
     // Even if this producer's messages have survived, later ones of other producers may be lost.
     const repair = () => repairBeforeSending(calls, arrival, this.#exported, names, exists);
-    const result = isExported ? undefined : await attemptCheck(repair, signal);
+    // A topic that has been recreated on the same broker lacks them too, but has new cursors.
+    const mayBeRecreated = arrival.kind !== "move" && !arrival.isOwnerLost;
+    const result = isExported || mayBeRecreated ? undefined : await attemptCheck(repair, signal);
     this.#isUnchecked = !isExported && !result && arrival.isOwnerLost;
     // The proof compares publish times, so after a planned move it only shows that the producers' clocks differ.
     this.#unaware = arrival.isOwnerLost ? (result?.withoutConsumer ?? []) : [];

@@ -12,24 +12,31 @@ export interface PreparedOwner {
   readonly finish?: ((signal: AbortSignal) => Promise<unknown>) | undefined;
 }
 
+interface Circumstances {
+  /** How long running consumers may need to return. */
+  readonly consumerWaitMs: number;
+  /** Whether the same broker has come back without the messages that it had acknowledged. */
+  readonly isLogLost: boolean;
+}
+
 /** Prepares a broker that may have just loaded a reliable topic or partition for its first messages. Never rejects. */
 export async function prepareOwner(
   cluster: Cluster,
   arrival: Arrival,
   options: RepairOptions,
-  consumerWaitMs: number,
+  { consumerWaitMs, isLogLost }: Circumstances,
   signal: AbortSignal,
 ): Promise<PreparedOwner> {
   const { owner, kind, ownSubscriptions } = arrival;
   // A broker that continues its own log skips nothing.
-  if (kind === "restart") {
+  if (kind === "restart" && !isLogLost) {
     return { areAllLoaded: true };
   }
   const { topic } = owner;
   const { subscriptions: listed = [] } = options;
   const stored = (await callOptionalAdmin(cluster, topic, listSubscriptions, { name: topic }, signal))?.subscriptions;
   const cursors = new CursorRepair(cluster, arrival, options);
-  if (kind === "move") {
+  if (kind === "move" || isLogLost) {
     await cursors.beforeLoading(selectSubscriptions({ listed, stored }).loadable, signal);
   }
   const unattended: string[] = [];

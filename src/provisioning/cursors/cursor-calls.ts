@@ -4,7 +4,13 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { callOptionalAdmin, isAdminCallRefused } from "../../cluster/operations/optional-admin.ts";
 import { awaitOptional, optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
-import { fetchStoredRange, lacksOffsets, type StoredRange } from "../../cluster/operations/stored-log.ts";
+import {
+  fetchStoredRange,
+  lacksOffsets,
+  mayHideEnd,
+  type StoredRange,
+  sampleStoredRange,
+} from "../../cluster/operations/stored-log.ts";
 import { type BrokerDiagnosis, toDiagnosis } from "../../cluster/operations/topic-admin.ts";
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
@@ -25,6 +31,8 @@ export interface ExportedLog {
 export interface CursorCalls {
   exported(): Promise<ExportedLog | undefined>;
   range(): Promise<StoredRange | undefined>;
+  /** Like `range`, but does not repeat a read that the broker has abandoned. */
+  sampleRange(): Promise<StoredRange | undefined>;
   /** Needs `ReadPayload`. Also resolves with `undefined` if the broker cannot read the message. */
   publishTimeAt(offset: number): Promise<number | undefined>;
   diagnose(subscription: string): Promise<BrokerDiagnosis | undefined>;
@@ -80,6 +88,7 @@ export function createCursorCalls(
       return response && { end: Number(last?.endOffset ?? -1) + 1, at: Number(last?.createdAt ?? 0) * 1_000 };
     },
     range: () => unlessRefused(fetchStoredRange(invoke, topic, isLocal)),
+    sampleRange: () => unlessRefused(sampleStoredRange(invoke, topic)),
     async publishTimeAt(offset) {
       const startOffset = BigInt(offset);
       const [message] = (await invoke(peekMessages, { topic, startOffset, count: 1 }).catch(() => {}))?.messages ?? [];
@@ -112,11 +121,11 @@ export function isRecent(exported: ExportedLog | undefined): boolean {
 }
 
 /**
- * Returns the offset of the next message, or `undefined` if the response is ambiguous. A broker that cannot read the
- * newest message in time, which then is an exported one, reports the oldest instead.
+ * Returns the offset of the next message, or `undefined` if the response is ambiguous. If a new owner hides the end of
+ * the log, the newest message is an exported one. That does not hold for a broker that has restarted.
  */
 export function endOf(range: StoredRange, exported: ExportedLog | undefined): number | undefined {
-  const isAmbiguous = lacksOffsets(range) || (!exported && range.end === range.first + 1);
+  const isAmbiguous = lacksOffsets(range) || (!exported && mayHideEnd(range));
   return isAmbiguous ? undefined : Math.max(range.end, exported?.end ?? 0);
 }
 

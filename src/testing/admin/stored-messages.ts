@@ -28,7 +28,13 @@ export function registerStoredMessages(router: ConnectRouter, options: AdminServ
       cached.add(first);
       return [];
     }
-    return log.slice(Number(from), Number(from) + count);
+    return first && isOutOfReach(topic, first) ? [] : log.slice(Number(from), Number(from) + count);
+  }
+
+  /** A broker finds a message that is not cached by reading from the start of the log, so the first two are in reach. */
+  function isOutOfReach(topic: string, { offset }: LogEntry): boolean {
+    const isLastUncached = broker.loadedTopics.get(topic)?.loadedLength === Number(offset) + 1;
+    return faults.has("long-log-hides-end") && isLastUncached && offset > 1n;
   }
 
   /**
@@ -57,11 +63,12 @@ export function registerStoredMessages(router: ConnectRouter, options: AdminServ
   router.rpc(method.getTopicTimeRange, ({ name: topic }, context) =>
     intercept("GetTopicTimeRange", context, () => {
       checkReadable(options, topic);
-      const last = broker.openLog(topic).at(-1);
-      if (!last) {
+      const newest = broker.openLog(topic).at(-1);
+      if (!newest) {
         return { topic };
       }
       const [first] = read(topic, 0, 1);
+      const last = first && isOutOfReach(topic, newest) ? first : newest;
       const earliestPublishTime = first?.message.publishTime ?? 0n;
       const times = { earliestPublishTime, latestPublishTime: last.message.publishTime };
       return { topic, hasMessages: true, minOffset: first?.offset ?? 0n, maxOffset: last.offset, ...times };

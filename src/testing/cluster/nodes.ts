@@ -127,6 +127,9 @@ export class BrokerNodes {
     await node.server.start();
     for (const record of this.#metadata.topics.values()) {
       if (record.owner === index || this.#options.standalone) {
+        if (this.#options.dispatch.faults.has("restart-loses-log")) {
+          dropUnexported(record, "restart-loses-log", this.#observer);
+        }
         node.broker.load(record);
       }
     }
@@ -167,7 +170,7 @@ export class BrokerNodes {
         if (record.owner === index) {
           const nextOwner = this.#findLeastLoaded(index) ?? index;
           if (nextOwner !== index && dispatch.faults.has("killed-broker-loses-log")) {
-            dropUnexported(record, this.#observer);
+            dropUnexported(record, "killed-broker-loses-log", this.#observer);
           } else if (nextOwner !== index && record.log) {
             exportLog(record);
           }

@@ -30,7 +30,7 @@ export function rewindLog(
  * Drops the messages that a dead owner has not exported. Only the stored cursors, which `cursor-is-stored-late` uses,
  * stay ahead of the log.
  */
-export function dropUnexported(record: TopicRecord, observer: ClusterObserver | undefined): void {
+export function dropUnexported(record: TopicRecord, cause: BrokerFault, observer: ClusterObserver | undefined): void {
   const { log, storedLength: end = 0 } = record;
   if (!log) {
     return;
@@ -40,10 +40,10 @@ export function dropUnexported(record: TopicRecord, observer: ClusterObserver | 
     cursors.set(subscription, BigInt(Math.min(Number(cursor), end)));
     const lost = log.messages.slice(Math.max(Number(cursor), end));
     if (lost.length > 0) {
-      observer?.onLoss({ cause: "killed-broker-loses-log", topic: record.name, subscription, messages: () => lost });
+      observer?.onLoss({ cause, topic: record.name, subscription, messages: () => lost });
     }
   }
-  record.log = { ...log, messages: log.messages.slice(0, end), cursors };
+  record.log = { ...log, messages: log.messages.slice(0, end), cursors, killedOn: undefined };
 }
 
 /** Exports the log of an unloaded topic, as an owner does that hands it over, or that has restored it after a crash. */

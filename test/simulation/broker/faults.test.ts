@@ -176,6 +176,22 @@ describe("after a failover", () => {
 });
 
 scenario.each([
+  ["makes a stored cursor skip the start of the new log", ["restart-loses-log", "cursor-is-stored-late"], ["4"]],
+  ["is enabled only by name", "0.23", ["2", "3", "4"]],
+] as const)("restart-loses-log %s", (sim, _, faults, expected) => {
+  async function run({ cluster, owner, subscribe, publish }: Context): Promise<string[]> {
+    const consumer = await subscribe();
+    await publish(...numbered(2));
+    await consumer.ack(...(await consumer.receive().count(2)));
+    await sim.sleep(11_000);
+    await cluster.restart(owner());
+    await publish(...numbered(3, 2));
+    return textsOf(sim, (await subscribe()).receive(), expected.length);
+  }
+  return attempt(sim, { run }, [...expected], faults);
+});
+
+scenario.each([
   ["stops a subscription that is far behind", ["concurrent-sends-disorder-log"], 1_023, 1],
   ["spares one that reads from the cache", ["concurrent-sends-disorder-log"], 1_022, 10],
   ["is enabled only by name", "0.23", 1_023, 10],

@@ -210,7 +210,8 @@ scenario.slow.each([
 scenario.slow.each([true, false])(
   "a former owner without its log is reported (ManageTopic: %s)",
   async (sim, canQuery) => {
-    const { cluster, app, publish, expectCovered } = await start(sim, { faults: losesLog }, { type: "exclusive" });
+    const fixture = await start(sim, { faults: losesLog }, { type: "exclusive" });
+    const { cluster, app, publish, unhandled, expectCovered } = fixture;
     if (!canQuery) {
       denyManageTopic(cluster);
     }
@@ -224,7 +225,11 @@ scenario.slow.each([true, false])(
     expect(app.warnings("BACKLOG_SUSPECT")).toHaveLength(canQuery ? 1 : 0);
     await publish(40);
     await sim.sleep(1_000);
-    expectCovered();
+    if (canQuery) {
+      expect(unhandled.size).toBe(0);
+    } else {
+      expectCovered();
+    }
   },
 );
 

@@ -48,6 +48,8 @@ test('"0.23" enables every bug that does not depend on how a broker is set up', 
   expect(brokerFaults.filter((name) => !resolveFaults("0.23").has(name))).toEqual([
     "concurrent-sends-disorder-log",
     "cold-reads-give-up",
+    "long-log-hides-end",
+    "restart-loses-log",
   ]);
   expect(resolveFaults(undefined).size).toBe(0);
 });

@@ -1,0 +1,179 @@
+import { describe, expect } from "vitest";
+import { scenario } from "../harness/scenario.ts";
+import type { Simulation } from "../harness/simulation.ts";
+import { audit, billing, delayed, faults, start, texts, topic } from "./cursor-repair-fixture.ts";
+
+async function startRestartable(sim: Simulation, exported: number, fault: "restart-loses-log" | "long-log-hides-end") {
+  const fixture = await start(sim, exported, { faults: [...faults, fault] });
+
+  /** Stops the owner once the cursor is stored, and starts it again before the failover. */
+  async function restart(whileDown?: () => unknown): Promise<void> {
+    await sim.sleep(20_000);
+    fixture.handled.length = 0;
+    await fixture.cluster.kill(1);
+    await sim.sleep(15_000);
+    await whileDown?.();
+    await fixture.cluster.restart(1);
+  }
+
+  return { ...fixture, restart };
+}
+
+describe.each([0, 7])("a broker comes back with only its %i exported messages", (exported) => {
+  const startLosing = (sim: Simulation) => startRestartable(sim, exported, "restart-loses-log");
+
+  scenario.each(["exclusive", "failover", "shared", "key-shared"] as const)(
+    "two %s replicas handle each new message once, and report only the lost log",
+    async (sim, type) => {
+      const { publish, consume, restart, expectHandled } = await startLosing(sim);
+      const replicas = [await consume({ type }), await consume({ type })];
+      await publish("old", 30);
+      await restart();
+      await sim.sleep(8_000);
+      await publish("new", 10);
+      await expectHandled(texts("new", 10));
+      const reports = replicas.flatMap(({ app }) => app.warnings("BACKLOG_SUSPECT"));
+      expect(reports.length).toBeGreaterThan(0);
+      expect(reports.filter(({ message }) => message.includes("seek"))).toEqual([]);
+    },
+  );
+
+  scenario.each([10, 50])("a consumer gets the %i messages that were sent before its return", async (sim, count) => {
+    const { publish, consume, restart, expectHandled } = await startLosing(sim);
+    const { app } = await consume();
+    await publish("old", 30);
+    await restart(() => app.pause());
+    await delayed(app, () => publish("new", count));
+    await expectHandled(texts("new", count));
+  });
+
+  scenario("a consumer that was paused throughout gets the new messages", async (sim) => {
+    const { handled, publish, consume, restart, expectHandled } = await startLosing(sim);
+    const { orders } = await consume({ type: "shared" });
+    await publish("old", 30);
+    await orders.stop();
+    await restart();
+    await sim.sleep(5_000);
+    void orders.run(({ text }) => void handled.push(text()));
+    await sim.sleep(5_000);
+    await publish("new", 10);
+    await expectHandled(texts("new", 10));
+  });
+
+  scenario("a consumer that returns late keeps an operator's seek", async (sim) => {
+    const { admin, publish, consume, restart, expectHandled } = await startLosing(sim);
+    const { app } = await consume();
+    await publish("old", 30);
+    await restart(() => app.pause());
+    await delayed(app, async () => {
+      await publish("new", 10);
+      await sim.sleep(15_000);
+      await admin.subscriptions.seek(topic, "billing", exported + 8);
+    });
+    await expectHandled(["new 8", "new 9"]);
+  });
+
+  scenario("if the seek is denied, the report names the command", async (sim) => {
+    const { cluster, publish, consume, restart } = await startLosing(sim);
+    cluster.fault({ rpc: "SeekSubscription", code: 7, times: 1e9 });
+    const { app } = await consume();
+    await publish("old", 30);
+    await restart();
+    await sim.sleep(5_000);
+    const command = `danube-js subscriptions seek ${topic} billing ${exported}\``;
+    expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject([{ message: expect.stringContaining(command) }]);
+  });
+
+  scenario("without ManageTopic, a consumer that gets a reused offset names the command", async (sim) => {
+    const { cluster, publish, consume, deny } = await startLosing(sim);
+    deny();
+    const { app } = await consume({ type: "exclusive" });
+    await publish("old", 30);
+    await sim.sleep(11_000);
+    await publish("recent", 5);
+    await cluster.restart(1);
+    await sim.sleep(5_000);
+    await publish("new", 40);
+    await sim.sleep(1_000);
+    const command = `danube-js subscriptions seek ${topic} billing ${exported}\``;
+    expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject([{ message: expect.stringContaining(command) }]);
+  });
+
+  scenario.each([
+    ["was sending", true],
+    ["was idle", false],
+  ])("a producer that %s repairs the cursor of a consumer that is down", async (sim, _, isSending) => {
+    const { consume, produce, restart, expectHandled } = await startLosing(sim);
+    const { orders } = await consume();
+    const { app, send } = await produce();
+    await sim.sleep(2_000);
+    await send("old", 30);
+    await sim.sleep(1_000);
+    await orders.close();
+    let sent: Promise<unknown> | undefined;
+    await restart(async () => {
+      sent = isSending ? send("new", 50) : undefined;
+      await sim.sleep(1_000);
+    });
+    await (sent ?? sim.sleep(5_000).then(() => send("new", 50)));
+    await sim.sleep(5_000);
+    await consume();
+    await expectHandled(texts("new", 50));
+    // An idle producer cannot tell the restart from a deletion of the topic.
+    expect(app.warnings("BACKLOG_SUSPECT")).toHaveLength(isSending ? 1 : 0);
+  });
+});
+
+describe.each([0, 7])("a long log with %i exported messages, whose end the broker cannot read in time", (exported) => {
+  const startLong = (sim: Simulation) => startRestartable(sim, exported, "long-log-hides-end");
+
+  scenario.each(["restart", "move"])("makes no client seek or warn after a %s", async (sim, event) => {
+    const { cluster, handled, consume, produce, restart, expectHandled, seeks } = await startLong(sim);
+    const producer = await produce({ subscriptions: [billing, audit] });
+    const { app } = await consume();
+    await sim.sleep(2_000);
+    await producer.send("old", 30);
+    await (event === "restart" ? restart() : sim.sleep(1_000).then(() => cluster.moveTopic(topic, 2)));
+    handled.length = 0;
+    await sim.sleep(5_000);
+    await producer.send("new", 3);
+    await expectHandled(texts("new", 3));
+    expect([seeks(), app.warnings("BACKLOG_SUSPECT"), producer.app.warnings()]).toEqual([0, [], []]);
+  });
+
+  scenario("does not make a producer that starts after a restart seek", async (sim) => {
+    const { publish, consume, produce, restart, expectHandled, seeks } = await startLong(sim);
+    const { orders } = await consume();
+    await publish("old", 30);
+    await orders.close();
+    await restart();
+    await (await produce({ subscriptions: [billing] })).send("new", 3);
+    await sim.sleep(5_000);
+    await consume();
+    await expectHandled(texts("new", 3));
+    expect(seeks()).toBe(0);
+  });
+});
+
+scenario("a consumer that has only lost its connection does not examine the log", async (sim) => {
+  const { cluster, publish, consume, expectHandled } = await start(sim, 0);
+  const { app } = await consume();
+  await publish("old", 3);
+  await sim.sleep(1_000);
+  const reads = cluster.calls("GetTopicTimeRange");
+  app.link.reset();
+  await publish("new", 3);
+  await expectHandled([...texts("old", 3), ...texts("new", 3)]);
+  expect(cluster.calls("GetTopicTimeRange")).toBe(reads);
+});
+
+scenario("a producer that recreates its topic on the same broker does not seek", async (sim) => {
+  const cluster = await sim.startCluster();
+  const app = sim.spawn();
+  const { send } = await app.connect().createProducer({ topic, subscriptions: [billing] });
+  await Promise.all(texts("old", 3).map((text) => send(text)));
+  await app.connectAdmin().topics.delete(topic);
+  await send("new");
+  await sim.sleep(5_000);
+  expect([cluster.calls("SeekSubscription"), app.warnings("BACKLOG_SUSPECT")]).toEqual([0, []]);
+});
