@@ -1,4 +1,4 @@
-import { mayHideEnd, type StoredRange } from "../../cluster/operations/stored-log.ts";
+import type { StoredRange } from "../../cluster/operations/stored-log.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import {
   attemptCheck,
@@ -10,7 +10,7 @@ import {
 } from "../../provisioning/cursors/cursor-calls.ts";
 import { isSingleConsumer } from "../../wire/subscription-type.ts";
 import type { SessionView } from "./interfaces.ts";
-import type { LogPosition } from "./log-position.ts";
+import { type LogPosition, mayBeOldLog } from "./log-position.ts";
 
 /**
  * For this long after a change of owner, a subscription without a consumer counts as untouched. Later, a replica may
@@ -97,7 +97,7 @@ class Repair {
     }
     const range = await this.#calls.range();
     const end = range && endOf(range, this.#exported);
-    if (!range || end === undefined || (kind === "restart" && mayHideEnd(range))) {
+    if (!range || end === undefined || (kind === "restart" && mayBeOldLog(range, position))) {
       // The end of an exported log can be read from the write buffer, which would also have restored the rest.
       return range && position.offset < exportedEnd ? intact : undefined;
     }

@@ -94,11 +94,9 @@ export class CursorRepair {
     }
     // Even if this producer's messages have survived, later ones of other producers may be lost.
     const repair = () => repairBeforeSending(calls, arrival, this.#exported, names, exists);
-    // A topic that has been recreated on the same broker lacks them too, but has new cursors.
-    const mayBeRecreated = arrival.kind !== "move" && !arrival.isOwnerLost;
-    const result = isExported || mayBeRecreated ? undefined : await attemptCheck(repair, signal);
+    const result = isExported || this.#mayBePlanned() ? undefined : await attemptCheck(repair, signal);
     this.#isUnchecked = !isExported && !result && arrival.isOwnerLost;
-    // The proof compares publish times, so after a planned move it only shows that the producers' clocks differ.
+    // A producer may notice a planned move late, and the proof then only shows that the producers' clocks differ.
     this.#unaware = arrival.isOwnerLost ? (result?.withoutConsumer ?? []) : [];
     this.#suspects = names.filter((name) => !result?.moved.includes(name));
   }
@@ -132,6 +130,15 @@ export class CursorRepair {
     const { moved = [], skipping = [], start = 0 } = (await attemptCheck(repair, signal)) ?? {};
     this.#report(skipping, start);
     return moved;
+  }
+
+  /**
+   * Whether a handover, or a deletion of the topic on the same broker, can explain the log. The proof before sending
+   * would mistake both for a loss, the first if the producers' clocks differ.
+   */
+  #mayBePlanned(): boolean {
+    const { kind, isOwnerLost } = this.#arrival;
+    return !isOwnerLost && (kind !== "move" || isRecent(this.#exported));
   }
 
   async #findIdle(calls: CursorCalls): Promise<IdleSubscriptions | undefined> {

@@ -502,3 +502,18 @@ scenario("a producer whose clock is ahead reports no loss after a planned move",
   await expectHandled([...texts("old", 3), "other 0", "new 0"]);
   expect(app.warnings()).toEqual([]);
 });
+
+scenario("a producer whose clock is ahead does not seek after a planned move", async (sim) => {
+  const { cluster, consume, produce, publish, expectHandled, seeks } = await start(sim, 7);
+  await consume();
+  const app = sim.spawn();
+  app.skewClock(5_000);
+  const { send } = await produce({}, app);
+  await send("old", 3);
+  await publish("other", 1);
+  await cluster.moveTopic(topic, 2);
+  await sim.sleep(2_000);
+  await send("new", 1);
+  await expectHandled([...texts("old", 3), "other 0", "new 0"]);
+  expect(seeks()).toBe(0);
+});

@@ -38,7 +38,7 @@ describe.each([0, 7])("a broker comes back with only its %i exported messages", 
     },
   );
 
-  scenario.each([10, 50])("a consumer gets the %i messages that were sent before its return", async (sim, count) => {
+  scenario.each([1, 10, 50])("a consumer gets the %i messages that were sent before its return", async (sim, count) => {
     const { publish, consume, restart, expectHandled } = await startLosing(sim);
     const { app } = await consume();
     await publish("old", 30);
