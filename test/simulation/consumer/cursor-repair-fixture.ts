@@ -1,18 +1,39 @@
 import { expect } from "vitest";
-import type { ProducerOptions, SubscribeOptions } from "../../../src/entries/main.ts";
+import type { ProducerOptions, SubscribeOptions, Subscription } from "../../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
-import { denied, failoverMs, setUp } from "../fixture.ts";
+import { denied, type Fixture, failoverMs, setUp } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
 export const topic = "/default/orders";
 export const faults: BrokerFault[] = ["killed-broker-loses-log", "cursor-is-stored-late", "seek-leaves-stream-open"];
 const adminCalls = ["ListSubscriptions", "GetTopicTimeRange", "ExplainConsumerStall", "SeekSubscription"] as const;
-export const [billing, audit] = [{ name: "billing" }, { name: "audit" }];
-export const texts = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix} ${i}`);
+export const billing = { name: "billing" };
+export const audit = { name: "audit" };
+export const texts = (prefix: string, count: number): string[] =>
+  Array.from({ length: count }, (_, i) => `${prefix} ${i}`);
+
+interface RunningProducer {
+  app: Application;
+  send(prefix: string, count: number): Promise<unknown>;
+}
+
+interface RepairFixture extends Pick<Fixture, "cluster" | "admin"> {
+  /** The texts that all consumers have handled since the latest failover. */
+  handled: string[];
+  publish(prefix: string, count: number): Promise<void>;
+  consume(more?: Partial<SubscribeOptions>, app?: Application): Promise<{ app: Application; orders: Subscription }>;
+  produce(more?: Partial<ProducerOptions>, app?: Application): Promise<RunningProducer>;
+  failOver(beforeLoad?: () => void): Promise<void>;
+  failOverWithoutConsumer(count: number, more?: Partial<ProducerOptions>, app?: Application): Promise<RunningProducer>;
+  expectHandled(expected: string[]): Promise<void>;
+  seeks(): number;
+  /** Takes `ManageTopic` away. Returns the functions that give it back. */
+  deny(): (() => void)[];
+}
 
 /** A topic on broker 1, which has `exported` messages in shared storage. Its subscription starts after them. */
-export async function start(sim: Simulation, exported: number, options: BrokerOptions = {}) {
+export async function start(sim: Simulation, exported: number, options: BrokerOptions = {}): Promise<RepairFixture> {
   const { cluster, admin } = await setUp(sim, { brokers: 3, failoverMs, faults, ...options });
   const handled: string[] = [];
 
