@@ -30,7 +30,7 @@ export interface OwnerChange {
   /**
    * - `"failover"`: the former owner was lost.
    * - `"move"`: it has ended its streams, which an evicted broker does too.
-   * - `"restart"`: the owner is the same, but has forgotten the consumer while it was out of reach.
+   * - `"restart"`: the owner is the same, but has forgotten the consumer while the two were out of touch.
    */
   readonly kind: "failover" | "move" | "restart";
   /** The offset is -1 unless the session has received a message from the log of the former owner. */
@@ -122,7 +122,7 @@ class Repair {
       return publishTime !== position.publishTime;
     }
     // An export that ends early proves nothing, because the owner may yet export what the write buffer has restored.
-    return this.#exported?.end ? undefined : kind !== "move" && first === 0 && firstAt > position.oldLogTime;
+    return this.#exported?.end ? undefined : kind === "failover" && first === 0 && firstAt > position.oldLogTime;
   }
 
   async #withLostLog(range: StoredRange, end: number): Promise<CursorCheck | undefined> {

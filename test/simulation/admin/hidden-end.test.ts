@@ -49,3 +49,14 @@ scenario("a second message that arrives during the check is no hidden end", asyn
   await cluster.publish(topic, "second");
   expect(await seeking).toEqual([{ topic, offset: 2 }]);
 });
+
+scenario("a replay is refused while the broker hides the end of the dead letters", async (sim) => {
+  const { admin, danube, cluster } = await setUp(sim, { faults: ["long-log-hides-end"], redeliveryMs: 50 });
+  const unread = await danube.subscribe({ topic, subscription: "billing", create: { intent: "task_queue" } });
+  await Promise.all(["a", "b", "c"].map((text) => cluster.publish(topic, text)));
+  await sim.eventually(async () => expect(await admin.topics.peek(`${topic}-dlq`)).toHaveLength(3));
+  await unread.close();
+  await cluster.restart(0);
+  await sim.sleep(1_000);
+  await expect(admin.subscriptions.replayDeadLetters(topic, "billing")).rejects.toMatchObject(refusal);
+});

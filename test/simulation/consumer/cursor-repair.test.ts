@@ -72,6 +72,19 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     await expectHandled(["new 8", "new 9"]);
   });
 
+  scenario("a consumer that has been cut off keeps an operator's seek", async (sim) => {
+    const { cluster, admin, publish, consume, failOver, expectHandled } = await start(sim, exported);
+    await consume();
+    await publish("old", 30);
+    let endOutage = () => {};
+    await failOver(() => (endOutage = cluster.fault({ rpc: "TopicLookup", code: 14, times: 1e9 })));
+    await sim.sleep(15_000);
+    await publish("new", 10);
+    endOutage();
+    await admin.subscriptions.seek(topic, "billing", exported + 8);
+    await expectHandled(["new 8", "new 9"]);
+  });
+
   scenario("a consumer keeps the backlog that has survived", async (sim) => {
     const { admin, publish, consume, failOver, expectHandled } = await start(sim, exported);
     const { app } = await consume();

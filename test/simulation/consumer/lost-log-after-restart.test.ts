@@ -1,10 +1,12 @@
 import { describe, expect } from "vitest";
+import type { BrokerFault } from "../../../src/entries/testing.ts";
+import { setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 import { audit, billing, delayed, faults, start, texts, topic } from "./cursor-repair-fixture.ts";
 
-async function startRestartable(sim: Simulation, exported: number, fault: "restart-loses-log" | "long-log-hides-end") {
-  const fixture = await start(sim, exported, { faults: [...faults, fault] });
+async function startRestartable(sim: Simulation, exported: number, fault: BrokerFault, proxy = false) {
+  const fixture = await start(sim, exported, { faults: [...faults, fault], proxy });
 
   /** Stops the owner once the cursor is stored, and starts it again before the failover. */
   async function restart(whileDown?: () => unknown): Promise<void> {
@@ -47,25 +49,56 @@ describe.each([0, 7])("a broker comes back with only its %i exported messages", 
     await expectHandled(texts("new", count));
   });
 
-  scenario("a consumer that was paused throughout gets the new messages", async (sim) => {
+  scenario("a consumer behind a proxy gets the new messages", async (sim) => {
+    const { publish, consume, restart, expectHandled } = await startRestartable(
+      sim,
+      exported,
+      "restart-loses-log",
+      true,
+    );
+    await consume();
+    await publish("old", 30);
+    await restart();
+    await sim.sleep(8_000);
+    await publish("new", 10);
+    await expectHandled(texts("new", 10));
+  });
+
+  scenario("a consumer whose connection has gone silent gets the new messages", async (sim) => {
+    const { publish, consume, restart, expectHandled } = await startLosing(sim);
+    const { app } = await consume();
+    await publish("old", 30);
+    await sim.sleep(1_000);
+    const endHang = app.link.hang();
+    await restart();
+    endHang();
+    await sim.sleep(20_000);
+    await publish("new", 10);
+    await expectHandled(texts("new", 10));
+  });
+
+  scenario("a consumer that had no stream throughout gets the new messages, and reports the loss", async (sim) => {
     const { handled, publish, consume, restart, expectHandled } = await startLosing(sim);
-    const { orders } = await consume({ type: "shared" });
+    const { app, orders } = await consume({ type: "shared" });
     await publish("old", 30);
     await orders.stop();
+    await publish("released", 1);
     await restart();
     await sim.sleep(5_000);
     void orders.run(({ text }) => void handled.push(text()));
     await sim.sleep(5_000);
     await publish("new", 10);
     await expectHandled(texts("new", 10));
+    expect(app.warnings("BACKLOG_SUSPECT")).not.toEqual([]);
   });
 
   scenario("a consumer that returns late keeps an operator's seek", async (sim) => {
     const { admin, publish, consume, restart, expectHandled } = await startLosing(sim);
     const { app } = await consume();
     await publish("old", 30);
-    await restart(() => app.pause());
+    await sim.sleep(1_000);
     await delayed(app, async () => {
+      await restart();
       await publish("new", 10);
       await sim.sleep(15_000);
       await admin.subscriptions.seek(topic, "billing", exported + 8);
@@ -141,6 +174,24 @@ describe.each([0, 7])("a long log with %i exported messages, whose end the broke
     expect([seeks(), app.warnings("BACKLOG_SUSPECT"), producer.app.warnings()]).toEqual([0, [], []]);
   });
 
+  scenario("does not make a producer seek that was sending during a restart", async (sim) => {
+    const { consume, produce, restart, expectHandled, seeks } = await startLong(sim);
+    const { orders } = await consume();
+    const { app, send } = await produce();
+    await sim.sleep(2_000);
+    await send("old", 30);
+    await sim.sleep(1_000);
+    await orders.close();
+    await restart(async () => {
+      void send("new", 3);
+      await sim.sleep(1_000);
+    });
+    await sim.sleep(5_000);
+    await consume();
+    await expectHandled(texts("new", 3));
+    expect([seeks(), app.warnings()]).toEqual([0, []]);
+  });
+
   scenario("does not make a producer that starts after a restart seek", async (sim) => {
     const { publish, consume, produce, restart, expectHandled, seeks } = await startLong(sim);
     const { orders } = await consume();
@@ -176,4 +227,55 @@ scenario("a producer that recreates its topic on the same broker does not seek",
   await send("new");
   await sim.sleep(5_000);
   expect([cluster.calls("SeekSubscription"), app.warnings("BACKLOG_SUSPECT")]).toEqual([0, []]);
+});
+
+scenario("a consumer of a non-reliable topic subscribes again without a further call", async (sim) => {
+  const { cluster, app } = await setUp(sim);
+  await cluster.createTopic(topic, { dispatch: "non-reliable" });
+  const calls: string[] = [];
+  const danube = app.connect({
+    interceptors: [
+      (next) => (request) => {
+        calls.push(request.method.name);
+        return next(request);
+      },
+    ],
+  });
+  void (await danube.subscribe({ topic, subscription: "billing" })).run(() => {});
+  await cluster.publish(topic, "first");
+  await cluster.publish(topic, "second");
+  await sim.sleep(1_000);
+  await cluster.restart(0);
+  await sim.sleep(5_000);
+  expect(calls[calls.lastIndexOf("Subscribe") - 1]).toBe("TopicLookup");
+});
+
+scenario(
+  "a producer does not wait for the subscriptions if its broker has the topic back with its log",
+  async (sim) => {
+    const { cluster, produce } = await start(sim, 0);
+    const { send } = await produce({ subscriptions: [billing] });
+    await sim.sleep(2_000);
+    await send("old", 3);
+    await sim.sleep(2_000);
+    await cluster.moveTopic(topic, 2);
+    await cluster.moveTopic(topic, 1);
+    await sim.sleep(30_000);
+    const startedAt = sim.now();
+    await send("new", 1);
+    expect(sim.now() - startedAt).toBeLessThan(200);
+  },
+);
+
+scenario.each([
+  [0, 0],
+  [undefined, 1],
+])("with failoverHoldMs %s, a producer asks a restarted broker %i time(s) about its log", async (sim, ms, count) => {
+  const { cluster, produce } = await start(sim, 0);
+  const { send } = await produce({ failoverHoldMs: ms });
+  await send("old", 3);
+  await cluster.restart(1);
+  const reads = cluster.calls("GetTopicTimeRange");
+  await send("new", 1);
+  expect(cluster.calls("GetTopicTimeRange") - reads).toBe(count);
 });
