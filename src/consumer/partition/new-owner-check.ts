@@ -55,7 +55,9 @@ export class NewOwnerCheck {
     if (change) {
       return this.#repair(owner, change, signal);
     }
-    return stream && this.#wasOutOfTouch(stream) ? this.#repair(owner, "restart", signal) : undefined;
+    // A session that has released its stream would not have noticed a restart.
+    const wasReleased = stream?.result !== undefined && "after" in stream.result;
+    return stream && (wasReleased || this.#failovers.isBrokerLost) ? this.#repair(owner, "restart", signal) : undefined;
   }
 
   /** Returns the result for a stream that has just opened, if it is the first one with its broker. */
@@ -97,12 +99,6 @@ export class NewOwnerCheck {
     if (check.needsReplica) {
       await sleep(replicaWaitMs, signal);
     }
-  }
-
-  /** Whether the broker can have restarted since `stream` was open. A released stream would not have shown that. */
-  #wasOutOfTouch(stream: ConsumerStream): boolean {
-    const wasReleased = stream.result !== undefined && "after" in stream.result;
-    return wasReleased || this.#failovers.isBrokerLost || stream.isConnectionReplaced();
   }
 
   /** A broker that still knows the consumer has kept its topic loaded. */

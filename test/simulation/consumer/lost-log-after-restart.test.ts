@@ -153,7 +153,8 @@ describe.each([0, 7])("a broker comes back with only its %i exported messages", 
     await consume();
     await expectHandled(texts("new", 50));
     // An idle producer cannot tell the restart from a deletion of the topic.
-    expect(app.warnings("BACKLOG_SUSPECT")).toHaveLength(isSending ? 1 : 0);
+    const report = { message: expect.stringContaining("has lost the end of its log") };
+    expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject(isSending ? [report] : []);
   });
 });
 
@@ -218,12 +219,17 @@ scenario("a consumer that has only lost its connection does not examine the log"
   expect(cluster.calls("GetTopicTimeRange")).toBe(reads);
 });
 
-scenario("a producer that recreates its topic on the same broker does not seek", async (sim) => {
+scenario("a producer whose topic has been recreated on the same broker does not seek", async (sim) => {
   const cluster = await sim.startCluster();
   const app = sim.spawn();
   const { send } = await app.connect().createProducer({ topic, subscriptions: [billing] });
+  await sim.sleep(2_000);
   await Promise.all(texts("old", 3).map((text) => send(text)));
   await app.connectAdmin().topics.delete(topic);
+  await sim
+    .spawn()
+    .connect()
+    .createProducer({ topic, subscriptions: [billing] });
   await send("new");
   await sim.sleep(5_000);
   expect([cluster.calls("SeekSubscription"), app.warnings("BACKLOG_SUSPECT")]).toEqual([0, []]);
