@@ -1,8 +1,8 @@
 import { seekSubscription } from "../../gen/danube_admin/danube_admin_wire.ts";
 import {
   fetchStoredRange,
-  fetchWholeRange,
   readStoredMessages,
+  rejectHiddenEnd,
   type StoredRange,
 } from "../cluster/operations/stored-log.ts";
 import { DanubeError } from "../errors.ts";
@@ -48,7 +48,8 @@ export function publishTimeOf(time: number): Date {
 
 /** Moves a subscription's cursor on the owner of one partition. Returns the next offset. */
 export async function seek(invoke: RpcInvoker, topic: string, subscription: string, target: Position): Promise<number> {
-  const range = await (target === "beginning" || target === 0 ? fetchStoredRange : fetchWholeRange)(invoke, topic);
+  const reported = await fetchStoredRange(invoke, topic);
+  const range = dependsOnEnd(target, reported) ? await rejectHiddenEnd(invoke, topic, reported) : reported;
   const { first, end, firstAt = 0 } = range;
   const move = async (position: { toOffset: bigint } | { toTimestampNs: bigint }) =>
     Number((await invoke(seekSubscription, { topic, subscription, ...position })).resolvedOffset);
@@ -77,6 +78,13 @@ export async function seek(invoke: RpcInvoker, topic: string, subscription: stri
   return move({
     toOffset: BigInt(target === "next" ? end : typeof target === "number" ? Math.max(target, first) : first),
   });
+}
+
+function dependsOnEnd(target: Position, { end, firstAt = 0 }: StoredRange): boolean {
+  if (typeof target === "string") {
+    return target === "next";
+  }
+  return typeof target === "number" ? target > end : target > publishTimeOf(firstAt);
 }
 
 /** Finds the first message that was published at `time` or later, with a binary search. */

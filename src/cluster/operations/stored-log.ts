@@ -6,6 +6,7 @@ import { getTopicTimeRange, type PeekedMessage, peekMessages } from "../../../ge
 import { DanubeError } from "../../errors.ts";
 import { sleep } from "../../lib/timers.ts";
 import type { RpcInvoker } from "../../wire/rpc.ts";
+import { isUnavailableFeature } from "./admin-query.ts";
 
 const maxAttempts = 4;
 const retryDelayMs = 100;
@@ -59,18 +60,28 @@ export function lacksOffsets({ end, first, firstAt, lastAt }: StoredRange): bool
  * Whether `end` may be wrong. A broker that cannot read the newest message in time reports the oldest one instead, which
  * looks like a log of one message. It has to read a log from its start, unless the topic has had a send since it was loaded.
  */
-export function mayHideEnd({ first, end }: Pick<StoredRange, "first" | "end">): boolean {
-  return end === first + 1;
+export function mayHideEnd({ first, end, firstAt }: Pick<StoredRange, "first" | "end" | "firstAt">): boolean {
+  return end === first + 1 && firstAt !== undefined;
 }
 
-/** Like `fetchStoredRange`, but rejects if the log has a message after the reported end. That proof needs `ReadPayload`. */
+/** Like `fetchStoredRange`, but rejects if the broker is found to hide the end of the log. */
 export async function fetchWholeRange(query: RpcInvoker, topic: string): Promise<StoredRange> {
-  const range = await fetchStoredRange(query, topic);
-  const peek = () => query(peekMessages, { topic, startOffset: BigInt(range.end), count: 1 }).catch(() => {});
-  if (!mayHideEnd(range) || !(await peek())?.messages.length) {
+  return rejectHiddenEnd(query, topic, await fetchStoredRange(query, topic));
+}
+
+/** Like `confirmEnd`, but takes the range at its word if the client may not read messages. */
+export function rejectHiddenEnd(query: RpcInvoker, topic: string, range: StoredRange): Promise<StoredRange> {
+  return confirmEnd(query, topic, range).catch((error) =>
+    isUnavailableFeature(error) ? range : Promise.reject(error),
+  );
+}
+
+/** Resolves with a range whose end is certain, or rejects. It may need `ReadPayload`. */
+export async function confirmEnd(query: RpcInvoker, topic: string, range: StoredRange): Promise<StoredRange> {
+  if (!mayHideEnd(range) || (await readStoredMessages(query, topic, range.first, 2)).length === 1) {
     return range;
   }
-  // That message may have just been sent.
+  // The second message may have just been sent.
   const latest = await fetchStoredRange(query, topic);
   if (mayHideEnd(latest)) {
     const message = `the broker could not read the end of ${topic} in time; try again after the topic's next message`;

@@ -1,5 +1,6 @@
 import type { StoredRange } from "../../cluster/operations/stored-log.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
+import { now } from "../../lib/time.ts";
 import {
   attemptCheck,
   type CursorCalls,
@@ -10,7 +11,7 @@ import {
 } from "../../provisioning/cursors/cursor-calls.ts";
 import { isSingleConsumer } from "../../wire/subscription-type.ts";
 import type { SessionView } from "./interfaces.ts";
-import { type LogPosition, mayBeOldLog } from "./log-position.ts";
+import type { LogPosition } from "./log-position.ts";
 
 /**
  * For this long after a change of owner, a subscription without a consumer counts as untouched. Later, a replica may
@@ -37,6 +38,8 @@ export interface OwnerChange {
   readonly position: Pick<LogPosition, "offset" | "publishTime" | "oldLogTime">;
   /** When the former owner last confirmed the consumer, in milliseconds since the epoch, or infinity if it never has. */
   readonly servedAt: number;
+  /** The earliest time at which the latest failed attempt can have begun, on the monotonic clock. */
+  readonly attemptedAt: number;
   /** Returns the longest time for which the broker can have owned the topic. */
   maxTenureMs(): number;
 }
@@ -95,9 +98,9 @@ class Repair {
     if (kind !== "failover" && position.offset < Math.max(1, exportedEnd)) {
       return intact;
     }
-    const range = await this.#calls.range();
+    const range = await (kind === "restart" ? this.#calls.certainRange() : this.#calls.range());
     const end = range && endOf(range, this.#exported);
-    if (!range || end === undefined || (kind === "restart" && mayBeOldLog(range, position))) {
+    if (!range || end === undefined) {
       // The end of an exported log can be read from the write buffer, which would also have restored the rest.
       return range && position.offset < exportedEnd ? intact : undefined;
     }
@@ -138,7 +141,7 @@ class Repair {
     if (consumers > 0 || status === "subscription_not_found" || (backlog > 0 && cursor <= (start ?? 0))) {
       return settled;
     }
-    if (start !== undefined && start < end && status !== "unknown" && this.#isUntouched()) {
+    if (start !== undefined && start < end && status !== "unknown" && (await this.#mayRewind())) {
       const isReadable = start === 0 || end - start < cachedMessages;
       const hasMoved = (isReadable || backlog < cachedMessages) && (await this.#seek(start));
       return hasMoved && isReadable ? settled : undefined;
@@ -146,7 +149,7 @@ class Repair {
     const mayBePastEnd = start === end || end <= this.#change.position.offset;
     const hasMoved =
       mayBePastEnd && (await isAtOrPastEnd(this.#calls, diagnosis, end, this.#exported)) && (await this.#seek(end));
-    if (!hasMoved && start === end && this.#isUntouched() && status === "caught_up") {
+    if (!hasMoved && start === end && status === "caught_up" && (await this.#mayRewind())) {
       throw new Error("the log has grown during the check");
     }
     return hasMoved && start === end ? settled : undefined;
@@ -187,6 +190,18 @@ class Repair {
     }
     const isAtEnd = diagnosis.consumers === 0 && (await isAtOrPastEnd(this.#calls, diagnosis, end, this.#exported));
     return !isAtEnd || (await this.#seek(end)) ? { ...intact, mayBeReplaced: end === start, start } : undefined;
+  }
+
+  /**
+   * Lookups name a broker that is restarting as the owner throughout, so only a failed attempt can date its return. The
+   * client's own network may have caused that failure, and a replica that has been there meanwhile leaves a trace.
+   */
+  async #mayRewind(): Promise<boolean> {
+    const { kind, attemptedAt } = this.#change;
+    const hasJustReturned = kind === "restart" && now() - attemptedAt < untouchedMs;
+    return (
+      this.#isUntouched() || (hasJustReturned && !(await this.#calls.isLoaded(this.#session.options.subscription)))
+    );
   }
 
   #isUntouched(): boolean {

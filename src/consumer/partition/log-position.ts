@@ -1,4 +1,3 @@
-import { mayHideEnd, type StoredRange } from "../../cluster/operations/stored-log.ts";
 import { rangeBetween } from "../../provisioning/cursors/loss-reports.ts";
 import type { DeliveredMessage } from "../../wire/delivered-message.ts";
 import { offsetOf } from "../delivery.ts";
@@ -38,12 +37,4 @@ export class LogPosition {
   isInNewLog(message: DeliveredMessage): boolean {
     return offsetOf(message) <= this.offset && message.publishTime > this.#maxPublishTime;
   }
-}
-
-/** Whether a log that seems to have one message may be the one that the consumer has read, with its end hidden. */
-export function mayBeOldLog(
-  log: Pick<StoredRange, "first" | "end" | "firstAt">,
-  { oldLogTime }: Pick<LogPosition, "oldLogTime">,
-): boolean {
-  return mayHideEnd(log) && (log.firstAt ?? 0) <= oldLogTime;
 }

@@ -26,7 +26,7 @@ export class NewOwnerCheck {
   #servedAt = Number.NEGATIVE_INFINITY;
   /** When the latest failure since the last stream was noticed. */
   #failedAt = Number.NEGATIVE_INFINITY;
-  /** The earliest time at which the latest failed attempt can have begun. A suspended process notices a failure late. */
+  /** When the failure before that was noticed. A suspended process notices a failure late. */
   #attemptedAt = Number.NEGATIVE_INFINITY;
   /** Whether the owner was down while the session waited for its first stream. */
   #hasStartedInOutage = false;
@@ -86,11 +86,9 @@ export class NewOwnerCheck {
       return;
     }
     const position = { offset: isOutdated ? -1 : offset, publishTime, oldLogTime };
-    // Lookups name a broker that is restarting as the owner throughout, so only the failed attempts date its return.
-    const loadedAfter = Math.max(this.#servedAt, kind === "restart" ? this.#attemptedAt : Number.NEGATIVE_INFINITY);
-    const maxTenureMs = () => Math.min(cursors.maxTenureMs(owner), now() - loadedAfter);
+    const maxTenureMs = () => Math.min(cursors.maxTenureMs(owner), now() - this.#servedAt);
     const servedAt = Number.isFinite(this.#servedAt) ? Date.now() - (now() - this.#servedAt) : Number.POSITIVE_INFINITY;
-    const change = { owner, kind, position, servedAt, maxTenureMs };
+    const change = { owner, kind, position, servedAt, attemptedAt: this.#attemptedAt, maxTenureMs };
     // Within a client, no seek overlaps a Subscribe.
     const check = await this.#membership.withLock(signal, () =>
       repairCursor(this.#session, cursors.calls(signal), change, signal),

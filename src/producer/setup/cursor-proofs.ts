@@ -5,7 +5,7 @@ import type { Arrival } from "../../cluster/routing/failovers.ts";
 import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../provisioning/cursors/cursor-calls.ts";
 import { maxSendDelayMs } from "../../provisioning/cursors/loss-reports.ts";
 
-/** The time of an export is rounded down to the second, so a handover can seem to precede its last message. */
+/** The time of an export is rounded down to the second, so a handover or a shutdown can seem to precede its last message. */
 const exportTimeErrorMs = 1_000;
 /** A consumer that comes and goes also moves a cursor past a new message, so only a short absence is evidence. */
 const maxIdleAgeMs = 3_000;
@@ -34,10 +34,11 @@ export async function findExportAtEnd(calls: CursorCalls): Promise<(ExportedLog 
 
 /** Whether the former owner has acknowledged a message after its last export. `undefined` means that this is unknown. */
 export function hasUnexported(
-  { acknowledged, isOwnerLost }: Arrival,
+  { acknowledged, kind, isOwnerLost }: Arrival,
   exported: ExportedLog | undefined,
 ): boolean | undefined {
-  return acknowledged && exported && exported.at + (isOwnerLost ? 0 : exportTimeErrorMs) <= acknowledged.publishTime;
+  const marginMs = isOwnerLost && kind === "move" ? 0 : exportTimeErrorMs;
+  return acknowledged && exported && exported.at + marginMs <= acknowledged.publishTime;
 }
 
 /**

@@ -5,6 +5,7 @@ import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
 import { callOptionalAdmin, isAdminCallRefused } from "../../cluster/operations/optional-admin.ts";
 import { awaitOptional, optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
 import {
+  confirmEnd,
   fetchStoredRange,
   lacksOffsets,
   mayHideEnd,
@@ -15,6 +16,7 @@ import { type BrokerDiagnosis, toDiagnosis } from "../../cluster/operations/topi
 import { DanubeError, isDanubeError } from "../../errors.ts";
 import { shellCommand } from "../../lib/shell-command.ts";
 import type { RpcInvoker } from "../../wire/rpc.ts";
+import { isSubscriptionLoaded } from "../loaded-subscription.ts";
 
 /** The part of a log that is in shared storage. A new owner continues after it, unless it can restore more. */
 export interface ExportedLog {
@@ -33,6 +35,10 @@ export interface CursorCalls {
   range(): Promise<StoredRange | undefined>;
   /** Like `range`, but does not repeat a read that the broker has abandoned. */
   sampleRange(): Promise<StoredRange | undefined>;
+  /** Like `range`, but also resolves with `undefined` unless the end is certain. */
+  certainRange(): Promise<StoredRange | undefined>;
+  /** Whether a client has subscribed since the topic was loaded, or since the last seek. */
+  isLoaded(subscription: string): Promise<boolean>;
   /** Needs `ReadPayload`. Also resolves with `undefined` if the broker cannot read the message. */
   publishTimeAt(offset: number): Promise<number | undefined>;
   diagnose(subscription: string): Promise<BrokerDiagnosis | undefined>;
@@ -89,6 +95,14 @@ export function createCursorCalls(
     },
     range: () => unlessRefused(fetchStoredRange(invoke, topic, isLocal)),
     sampleRange: () => unlessRefused(sampleStoredRange(invoke, topic)),
+    async certainRange() {
+      const range = await unlessRefused(fetchStoredRange(invoke, topic, isLocal));
+      return range && confirmEnd(invoke, topic, range).catch(() => undefined);
+    },
+    async isLoaded(subscription) {
+      const owner = cluster.ownership.latest(topic);
+      return !owner || isSubscriptionLoaded(cluster, owner, subscription, signal);
+    },
     async publishTimeAt(offset) {
       const startOffset = BigInt(offset);
       const [message] = (await invoke(peekMessages, { topic, startOffset, count: 1 }).catch(() => {}))?.messages ?? [];

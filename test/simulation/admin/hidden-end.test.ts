@@ -1,5 +1,6 @@
 import { expect } from "vitest";
 import { setUp } from "../fixture.ts";
+import { epochMs } from "../harness/clock.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -21,14 +22,16 @@ async function startRestarted(sim: Simulation, count: number) {
 
 scenario("calls that need the end of a log are refused while the broker hides it", async (sim) => {
   const { cluster, admin } = await startRestarted(sim, 5);
-  for (const position of ["next", 3, new Date()] as const) {
+  for (const position of ["next", 3, new Date(epochMs + sim.now())] as const) {
     await expect(admin.subscriptions.seek(topic, "billing", position)).rejects.toMatchObject(refusal);
   }
   await expect(admin.topics.timeRange(topic)).rejects.toMatchObject(refusal);
   await expect(admin.topics.peek(topic, { from: 4 })).rejects.toMatchObject(refusal);
   expect(cluster.calls("SeekSubscription")).toBe(0);
-  expect(await admin.subscriptions.seek(topic, "billing", "beginning")).toEqual([{ topic, offset: 0 }]);
-  expect(await admin.subscriptions.seek(topic, "billing", 0)).toEqual([{ topic, offset: 0 }]);
+  for (const position of ["beginning", 0, new Date(0)] as const) {
+    expect(await admin.subscriptions.seek(topic, "billing", position)).toEqual([{ topic, offset: 0 }]);
+  }
+  expect(await admin.subscriptions.seek(topic, "billing", 1)).toEqual([{ topic, offset: 1 }]);
   await cluster.publish(topic, "new");
   expect(await admin.subscriptions.seek(topic, "billing", "next")).toEqual([{ topic, offset: 6 }]);
 });

@@ -1,4 +1,5 @@
 import { describe, expect } from "vitest";
+import type { Danube, Subscription } from "../../../src/entries/main.ts";
 import type { BrokerFault } from "../../../src/entries/testing.ts";
 import { setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
@@ -284,4 +285,76 @@ scenario.each([
   const reads = cluster.calls("GetTopicTimeRange");
   await send("new", 1);
   expect(cluster.calls("GetTopicTimeRange") - reads).toBe(count);
+});
+
+scenario.each([true, false])(
+  "a first message from a fast clock does not make a long log look new (ReadPayload: %s)",
+  async (sim, canPeek) => {
+    const { cluster, publish, consume, produce, restart, expectHandled, seeks } = await startRestartable(
+      sim,
+      0,
+      "long-log-hides-end",
+    );
+    if (!canPeek) {
+      cluster.fault({ rpc: "PeekMessages", code: 7, times: 1e9 });
+    }
+    const app = sim.spawn();
+    app.skewClock(60_000);
+    await (await produce({}, app)).send("first", 1);
+    await consume();
+    await publish("old", 30);
+    await restart();
+    await expectHandled([]);
+    expect(seeks()).toBe(0);
+  },
+);
+
+scenario("a consumer that was cut off does not rewind what a replica has handled in a recreated topic", async (sim) => {
+  const { cluster, admin } = await setUp(sim);
+  const handled: string[] = [];
+  const app = sim.spawn();
+  async function consume(danube: Danube): Promise<Subscription> {
+    const orders = await danube.subscribe({ topic, subscription: "billing", type: "shared" });
+    void orders.run(({ text }) => void handled.push(text()));
+    return orders;
+  }
+  async function publish(prefix: string, count: number): Promise<void> {
+    await Promise.all(texts(prefix, count).map((text) => cluster.publish(topic, text)));
+    await sim.sleep(1_000);
+  }
+  await cluster.createTopic(topic);
+  await consume(app.connect());
+  await publish("old", 20);
+  const endOutage = app.link.hang();
+  app.link.reset();
+  await admin.topics.delete(topic);
+  await cluster.createTopic(topic);
+  const replica = await consume(sim.spawn().connect());
+  await publish("new", 50);
+  await replica.close();
+  await sim.sleep(15_000);
+  // Attempts that fail at once, as with a refused connection.
+  const endRefusals = cluster.fault({ rpc: "TopicLookup", code: 14, times: 1e9 });
+  endOutage();
+  await sim.sleep(5_000);
+  endRefusals();
+  await sim.sleep(15_000);
+  expect(handled).toEqual([...texts("old", 20), ...texts("new", 50)]);
+});
+
+scenario("a producer reports no loss if its broker has exported the whole log before a restart", async (sim) => {
+  const { cluster, publish, consume, produce, seeks } = await start(sim, 0);
+  await (await consume()).orders.close();
+  const app = sim.spawn();
+  app.skewClock(50);
+  const { send } = await produce({}, app);
+  await sim.sleep(2_000);
+  await send("old", 3);
+  await publish("other", 1);
+  // The embedded broker exports a log only when its topic moves.
+  await cluster.moveTopic(topic, 2);
+  await cluster.moveTopic(topic, 1);
+  await cluster.kill(1);
+  await Promise.all([send("new", 1), sim.sleep(1_000).then(() => cluster.restart(1))]);
+  expect([seeks(), app.warnings()]).toEqual([0, []]);
 });
