@@ -301,11 +301,11 @@ scenario.each([true, false])(
     const app = sim.spawn();
     app.skewClock(60_000);
     await (await produce({}, app)).send("first", 1);
-    await consume();
+    const consumer = await consume();
     await publish("old", 30);
     await restart();
     await expectHandled([]);
-    expect(seeks()).toBe(0);
+    expect([seeks(), consumer.app.warnings("BACKLOG_SUSPECT")]).toEqual([0, []]);
   },
 );
 
