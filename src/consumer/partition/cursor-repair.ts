@@ -4,6 +4,7 @@ import { now } from "../../lib/time.ts";
 import {
   attemptCheck,
   type CursorCalls,
+  continuedExport,
   type ExportedLog,
   endOf,
   isAtOrPastEnd,
@@ -92,20 +93,25 @@ class Repair {
   /** Resolves with `undefined` if the client may not make a call, or cannot decide. */
   async run(): Promise<CursorCheck | undefined> {
     const { kind, position } = this.#change;
-    this.#exported = await this.#calls.exported();
-    const exportedEnd = this.#exported?.end ?? 0;
+    const listed = await this.#calls.exported();
+    this.#exported = listed;
     // A planned move exports the whole log. With local storage, it makes a log of one message look like an empty one.
-    if (kind !== "failover" && position.offset < Math.max(1, exportedEnd)) {
+    const safeEnd = Math.max(1, (kind === "move" ? listed : listed?.previous)?.end ?? 0);
+    if (kind !== "failover" && position.offset < safeEnd) {
       return intact;
     }
     const range = await (kind === "restart" ? this.#calls.certainRange() : this.#calls.range());
-    const end = range && endOf(range, this.#exported);
+    const end = kind === "restart" ? range?.end : range && endOf(range, listed);
     if (!range || end === undefined) {
       // The end of an exported log can be read from the write buffer, which would also have restored the rest.
-      return range && position.offset < exportedEnd ? intact : undefined;
+      return range && position.offset < (listed?.end ?? 0) ? intact : undefined;
     }
+    const isInLastSegment = position.offset >= safeEnd && position.offset < Math.min(end, listed?.end ?? 0);
+    const isSegmentReplaced = isInLastSegment && (await this.#isReplaced(range));
+    this.#exported = isSegmentReplaced ? listed?.previous : listed && continuedExport(listed, end);
+    const exportedEnd = this.#exported?.end ?? 0;
     if (position.offset < exportedEnd) {
-      return this.#withoutWitness(end, exportedEnd);
+      return kind === "restart" ? intact : this.#withoutWitness(end, exportedEnd);
     }
     const isLogLost = end <= position.offset || (await this.#isReplaced(range));
     this.#isLogLost = isLogLost === true;

@@ -2,7 +2,13 @@
 
 import { mayHideEnd } from "../../cluster/operations/stored-log.ts";
 import type { Arrival } from "../../cluster/routing/failovers.ts";
-import { type CursorCalls, type ExportedLog, endOf, isAtOrPastEnd } from "../../provisioning/cursors/cursor-calls.ts";
+import {
+  type CursorCalls,
+  continuedExport,
+  type ExportedLog,
+  endOf,
+  isAtOrPastEnd,
+} from "../../provisioning/cursors/cursor-calls.ts";
 import { maxSendDelayMs } from "../../provisioning/cursors/loss-reports.ts";
 
 /** The time of an export is rounded down to the second, so a handover or a shutdown can seem to precede its last message. */
@@ -27,9 +33,13 @@ export interface IdleSubscriptions extends LogEnd {
 
 /** Returns the last export if nothing has been written since, as after a failover that has lost the rest of the log. */
 export async function findExportAtEnd(calls: CursorCalls): Promise<(ExportedLog & LogEnd) | undefined> {
-  const [exported, range] = await Promise.all([calls.exported(), calls.sampleRange()]);
-  const isAtEnd = exported && range && endOf(range, exported) === exported.end;
-  return isAtEnd ? { ...exported, isEndAssumed: mayHideEnd(range) } : undefined;
+  const [listed, range] = await Promise.all([calls.exported(), calls.sampleRange()]);
+  if (!listed || !range) {
+    return undefined;
+  }
+  const end = endOf(range, listed);
+  const exported = continuedExport(listed, end);
+  return end === exported.end ? { ...exported, isEndAssumed: mayHideEnd(range) } : undefined;
 }
 
 /** Whether the former owner has acknowledged a message after its last export. `undefined` means that this is unknown. */

@@ -87,7 +87,7 @@ export class CursorRepair {
     const arrival = this.#arrival;
     const calls = this.#createCalls(signal);
     const exists = (name: string) => this.#exists(name, signal);
-    this.#exported = names.length > 0 ? await attemptCheck(calls.exported, signal) : undefined;
+    this.#exported = names.length > 0 ? await attemptCheck(() => this.#findExport(calls), signal) : undefined;
     const isExported = hasUnexported(arrival, this.#exported) === false;
     if (names.length === 0 || (isExported && isRecent(this.#exported))) {
       return;
@@ -130,6 +130,12 @@ export class CursorRepair {
     const { moved = [], skipping = [], start = 0 } = (await attemptCheck(repair, signal)) ?? {};
     this.#report(skipping, start);
     return moved;
+  }
+
+  /** Only a handover is certain to have finished its last export. Otherwise, the log has to show that. */
+  async #findExport(calls: CursorCalls): Promise<ExportedLog | undefined> {
+    const isHandover = this.#arrival.kind === "move" && !this.#arrival.isOwnerLost;
+    return (!isHandover && (await findExportAtEnd(calls))) || calls.exported();
   }
 
   /**

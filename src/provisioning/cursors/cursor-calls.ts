@@ -1,4 +1,4 @@
-import { listSegmentDescriptors } from "../../../gen/danube/danube_storage_wire.ts";
+import { listSegmentDescriptors, type SegmentDescriptorProto } from "../../../gen/danube/danube_storage_wire.ts";
 import { explainConsumerStall, peekMessages, seekSubscription } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { isUnavailableFeature } from "../../cluster/operations/admin-query.ts";
@@ -24,6 +24,8 @@ export interface ExportedLog {
   readonly end: number;
   /** The time of the last export by the broker's clock, to the second, or 0. */
   readonly at: number;
+  /** The export without its last segment, which a shutdown can leave listed although owners ignore it. */
+  readonly previous?: ExportedLog;
 }
 
 /**
@@ -35,7 +37,7 @@ export interface CursorCalls {
   range(): Promise<StoredRange | undefined>;
   /** Like `range`, but does not repeat a read that the broker has abandoned. */
   sampleRange(): Promise<StoredRange | undefined>;
-  /** Like `range`, but also resolves with `undefined` unless the end is certain. */
+  /** Like `sampleRange`, but also resolves with `undefined` unless the end is certain. */
   certainRange(): Promise<StoredRange | undefined>;
   /** Whether a client has subscribed since the topic was loaded, or since the last seek. */
   isLoaded(subscription: string): Promise<boolean>;
@@ -89,14 +91,13 @@ export function createCursorCalls(
   return {
     async exported() {
       const response = await unlessRefused(direct(listSegmentDescriptors, { topic }));
-      const last = response?.segments.at(-1);
-      isLocal = response !== undefined && !last;
-      return response && { end: Number(last?.endOffset ?? -1) + 1, at: Number(last?.createdAt ?? 0) * 1_000 };
+      isLocal = response?.segments.length === 0;
+      return response && { ...exportUpTo(response.segments.at(-1)), previous: exportUpTo(response.segments.at(-2)) };
     },
     range: () => unlessRefused(fetchStoredRange(invoke, topic, isLocal)),
     sampleRange: () => unlessRefused(sampleStoredRange(invoke, topic)),
     async certainRange() {
-      const range = await unlessRefused(fetchStoredRange(invoke, topic, isLocal));
+      const range = await unlessRefused(sampleStoredRange(invoke, topic));
       return range && confirmEnd(invoke, topic, range).catch(() => undefined);
     },
     async isLoaded(subscription) {
@@ -140,7 +141,12 @@ export function isRecent(exported: ExportedLog | undefined): boolean {
  */
 export function endOf(range: StoredRange, exported: ExportedLog | undefined): number | undefined {
   const isAmbiguous = lacksOffsets(range) || (!exported && mayHideEnd(range));
-  return isAmbiguous ? undefined : Math.max(range.end, exported?.end ?? 0);
+  return isAmbiguous ? undefined : Math.max(range.end, mayHideEnd(range) ? (exported?.end ?? 0) : 0);
+}
+
+/** Returns the part of the listed export that the owner's log continues, given the end of that log. */
+export function continuedExport(listed: ExportedLog, end: number | undefined): ExportedLog {
+  return end !== undefined && end < listed.end ? (listed.previous ?? listed) : listed;
 }
 
 /**
@@ -161,6 +167,10 @@ export async function isAtOrPastEnd(
 /** Returns the command that moves a cursor to an offset or a time. */
 export function seekCommand(topic: string, subscription: string, position: number | string): string {
   return shellCommand("danube-js subscriptions seek", [topic, subscription, String(position)]);
+}
+
+function exportUpTo(segment: SegmentDescriptorProto | undefined): ExportedLog {
+  return { end: Number(segment?.endOffset ?? -1) + 1, at: Number(segment?.createdAt ?? 0) * 1_000 };
 }
 
 function unlessRefused<T>(call: Promise<T>): Promise<T | undefined> {

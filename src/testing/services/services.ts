@@ -65,10 +65,14 @@ export function registerServices(
 
   router.rpc(StorageService.method.listSegmentDescriptors, ({ topic, afterOffset = -1n }, context) =>
     intercept("ListSegmentDescriptors", context, () => {
-      const { storedLength = 0, storedAt = 0 } = metadata.topics.get(topic) ?? {};
-      const segment = { endOffset: BigInt(storedLength - 1), createdAt: BigInt(Math.floor(storedAt / 1_000)) };
+      const { storedLength = 0, storedAt = 0, lost } = metadata.topics.get(topic) ?? {};
+      const listsLost = lost && clusterContext.dispatch.faults.has("lost-log-stays-listed");
+      const segments = [{ length: storedLength, at: storedAt }, ...(listsLost ? [lost] : [])].map(({ length, at }) => ({
+        endOffset: BigInt(length - 1),
+        createdAt: BigInt(Math.floor(at / 1_000)),
+      }));
       const isShared = !clusterContext.standalone && clusterContext.options.storage !== "local";
-      return { segments: isShared && segment.endOffset > afterOffset ? [segment] : [] };
+      return { segments: isShared ? segments.filter(({ endOffset }) => endOffset > afterOffset) : [] };
     }),
   );
 

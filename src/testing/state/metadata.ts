@@ -35,6 +35,8 @@ export interface TopicRecord {
   storedLength?: number | undefined;
   /** When the exported log last grew, in milliseconds since the epoch. */
   storedAt?: number | undefined;
+  /** The length of the log that an owner has lost since the last export, and the time of the loss. */
+  lost?: { readonly length: number; readonly at: number } | undefined;
   /** The topic's log. Set only while no broker has the topic loaded. */
   log: TopicLog | undefined;
   /** `order` counts the accepted messages of all topics. */

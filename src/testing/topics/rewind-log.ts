@@ -43,6 +43,7 @@ export function dropUnexported(record: TopicRecord, cause: BrokerFault, observer
       observer?.onLoss({ cause, topic: record.name, subscription, messages: () => lost });
     }
   }
+  record.lost = log.messages.length > end ? { length: log.messages.length, at: Date.now() } : record.lost;
   record.log = { ...log, messages: log.messages.slice(0, end), cursors, killedOn: undefined };
 }
 
@@ -52,5 +53,6 @@ export function exportLog(record: TopicRecord): void {
   if (length !== (record.storedLength ?? 0)) {
     record.storedLength = length;
     record.storedAt = Date.now();
+    record.lost = undefined;
   }
 }

@@ -6,8 +6,8 @@ import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 import { audit, billing, delayed, faults, start, texts, topic } from "./cursor-repair-fixture.ts";
 
-async function startRestartable(sim: Simulation, exported: number, fault: BrokerFault, proxy = false) {
-  const fixture = await start(sim, exported, { faults: [...faults, fault], proxy });
+async function startRestartable(sim: Simulation, exported: number, more: BrokerFault[], proxy = false) {
+  const fixture = await start(sim, exported, { faults: [...faults, ...more], proxy });
 
   /** Stops the owner once the cursor is stored, and starts it again before the failover. */
   async function restart(whileDown?: () => unknown): Promise<void> {
@@ -22,8 +22,14 @@ async function startRestartable(sim: Simulation, exported: number, fault: Broker
   return { ...fixture, restart };
 }
 
-describe.each([0, 7])("a broker comes back with only its %i exported messages", (exported) => {
-  const startLosing = (sim: Simulation) => startRestartable(sim, exported, "restart-loses-log");
+describe.each([
+  [0, false],
+  [7, false],
+  [0, true],
+  [7, true],
+])("a broker comes back with only its %i exported messages (lists the others: %s)", (exported, listsLost) => {
+  const losesLog: BrokerFault[] = listsLost ? ["restart-loses-log", "lost-log-stays-listed"] : ["restart-loses-log"];
+  const startLosing = (sim: Simulation) => startRestartable(sim, exported, losesLog);
 
   scenario.each(["exclusive", "failover", "shared", "key-shared"] as const)(
     "two %s replicas handle each new message once, and report only the lost log",
@@ -51,12 +57,7 @@ describe.each([0, 7])("a broker comes back with only its %i exported messages", 
   });
 
   scenario("a consumer behind a proxy gets the new messages", async (sim) => {
-    const { publish, consume, restart, expectHandled } = await startRestartable(
-      sim,
-      exported,
-      "restart-loses-log",
-      true,
-    );
+    const { publish, consume, restart, expectHandled } = await startRestartable(sim, exported, losesLog, true);
     await consume();
     await publish("old", 30);
     await restart();
@@ -118,21 +119,6 @@ describe.each([0, 7])("a broker comes back with only its %i exported messages", 
     expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject([{ message: expect.stringContaining(command) }]);
   });
 
-  scenario("without ManageTopic, a consumer that gets a reused offset names the command", async (sim) => {
-    const { cluster, publish, consume, deny } = await startLosing(sim);
-    deny();
-    const { app } = await consume({ type: "exclusive" });
-    await publish("old", 30);
-    await sim.sleep(11_000);
-    await publish("recent", 5);
-    await cluster.restart(1);
-    await sim.sleep(5_000);
-    await publish("new", 40);
-    await sim.sleep(1_000);
-    const command = `danube-js subscriptions seek ${topic} billing ${exported}\``;
-    expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject([{ message: expect.stringContaining(command) }]);
-  });
-
   scenario.each([
     ["was sending", true],
     ["was idle", false],
@@ -160,7 +146,7 @@ describe.each([0, 7])("a broker comes back with only its %i exported messages", 
 });
 
 describe.each([0, 7])("a long log with %i exported messages, whose end the broker cannot read in time", (exported) => {
-  const startLong = (sim: Simulation) => startRestartable(sim, exported, "long-log-hides-end");
+  const startLong = (sim: Simulation) => startRestartable(sim, exported, ["long-log-hides-end"]);
 
   scenario.each(["restart", "move"])("makes no client seek or warn after a %s", async (sim, event) => {
     const { cluster, handled, consume, produce, restart, expectHandled, seeks } = await startLong(sim);
@@ -290,11 +276,9 @@ scenario.each([
 scenario.each([true, false])(
   "a first message from a fast clock does not make a long log look new (ReadPayload: %s)",
   async (sim, canPeek) => {
-    const { cluster, publish, consume, produce, restart, expectHandled, seeks } = await startRestartable(
-      sim,
-      0,
+    const { cluster, publish, consume, produce, restart, expectHandled, seeks } = await startRestartable(sim, 0, [
       "long-log-hides-end",
-    );
+    ]);
     if (!canPeek) {
       cluster.fault({ rpc: "PeekMessages", code: 7, times: 1e9 });
     }
@@ -357,4 +341,53 @@ scenario("a producer reports no loss if its broker has exported the whole log be
   await cluster.kill(1);
   await Promise.all([send("new", 1), sim.sleep(1_000).then(() => cluster.restart(1))]);
   expect([seeks(), app.warnings()]).toEqual([0, []]);
+});
+
+scenario.each([0, 7])(
+  "without ManageTopic, a consumer that gets a reused offset names the seek to %i",
+  async (sim, exported) => {
+    const { cluster, publish, consume, deny } = await startRestartable(sim, exported, ["restart-loses-log"]);
+    deny();
+    const { app } = await consume({ type: "exclusive" });
+    await publish("old", 30);
+    await sim.sleep(11_000);
+    await publish("recent", 5);
+    await cluster.restart(1);
+    await sim.sleep(5_000);
+    await publish("new", 40);
+    await sim.sleep(1_000);
+    const command = `danube-js subscriptions seek ${topic} billing ${exported}\``;
+    expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject([{ message: expect.stringContaining(command) }]);
+  },
+);
+
+describe.each([0, 7])("a failover after %i exported messages, whose lost messages stay listed", (exported) => {
+  const startListing = (sim: Simulation) => start(sim, exported, { faults: [...faults, "lost-log-stays-listed"] });
+
+  scenario.each([0, 10, 50])(
+    "a consumer gets all new messages, %i of them from before its return",
+    async (sim, count) => {
+      const { publish, consume, failOver, expectHandled } = await startListing(sim);
+      const { app } = await consume();
+      await publish("old", 30);
+      await failOver(() => app.pause());
+      await delayed(app, () => publish("early", count));
+      await sim.sleep(5_000);
+      await publish("new", 3);
+      await expectHandled([...texts("early", count), ...texts("new", 3)]);
+    },
+  );
+
+  scenario.each(["running", "starting"])(
+    "a %s producer repairs the cursor of a consumer that is down",
+    async (sim, state) => {
+      const { consume, produce, failOverWithoutConsumer, expectHandled } = await startListing(sim);
+      const running = await failOverWithoutConsumer(30);
+      const { send } = state === "running" ? running : await produce({ subscriptions: [billing] });
+      await send("new", 5);
+      await sim.sleep(5_000);
+      await consume();
+      await expectHandled(texts("new", 5));
+    },
+  );
 });

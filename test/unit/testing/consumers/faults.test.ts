@@ -50,6 +50,7 @@ test('"0.23" enables every bug that does not depend on how a broker is set up', 
     "cold-reads-give-up",
     "long-log-hides-end",
     "restart-loses-log",
+    "lost-log-stays-listed",
   ]);
   expect(resolveFaults(undefined).size).toBe(0);
 });
