@@ -98,7 +98,7 @@ export function createCursorCalls(
     sampleRange: () => unlessRefused(sampleStoredRange(invoke, topic)),
     async certainRange() {
       const range = await unlessRefused(sampleStoredRange(invoke, topic));
-      return range && confirmEnd(invoke, topic, range).catch(() => undefined);
+      return range && !lacksOffsets(range) ? confirmEnd(invoke, topic, range).catch(() => undefined) : undefined;
     },
     async isLoaded(subscription) {
       const owner = cluster.ownership.latest(topic);
