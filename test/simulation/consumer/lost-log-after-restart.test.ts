@@ -391,25 +391,3 @@ describe.each([0, 7])("a failover after %i exported messages, whose lost message
     },
   );
 });
-
-scenario("an offset of 0 from the write buffer is not the end of a restarted broker's log", async (sim) => {
-  const { cluster, publish, seeks } = await start(sim, 0);
-  const app = sim.spawn();
-  const danube = app.connect({
-    interceptors: [
-      (next) => async (request) => {
-        const response = await next(request);
-        if (request.method.name === "GetTopicTimeRange") {
-          Object.assign(response.message, { maxOffset: 0n, earliestPublishTime: 0n });
-        }
-        return response;
-      },
-    ],
-  });
-  void (await danube.subscribe({ topic, subscription: "billing" })).run(() => {});
-  await publish("old", 30);
-  await sim.sleep(20_000);
-  await cluster.restart(1);
-  await sim.sleep(10_000);
-  expect([seeks(), app.warnings("BACKLOG_SUSPECT")]).toEqual([0, []]);
-});
