@@ -76,7 +76,7 @@ export function rejectHiddenEnd(query: RpcInvoker, topic: string, range: StoredR
   );
 }
 
-/** Resolves with a range whose end is certain, or rejects. It may need `ReadPayload`. */
+/** Rejects if a peek shows that the broker hides the end of the log. That needs `ReadPayload`. */
 export async function confirmEnd(query: RpcInvoker, topic: string, range: StoredRange): Promise<StoredRange> {
   if (!mayHideEnd(range) || (await readStoredMessages(query, topic, range.first, 2)).length === 1) {
     return range;

@@ -1,4 +1,4 @@
-import type { StoredRange } from "../../cluster/operations/stored-log.ts";
+import { mayHideEnd, type StoredRange } from "../../cluster/operations/stored-log.ts";
 import type { Owner } from "../../cluster/routing/ownership.ts";
 import { now } from "../../lib/time.ts";
 import {
@@ -100,7 +100,7 @@ class Repair {
     if (kind !== "failover" && position.offset < safeEnd) {
       return intact;
     }
-    const range = await (kind === "restart" ? this.#calls.certainRange() : this.#calls.range());
+    const range = await (kind === "restart" ? this.#rangeAfterRestart() : this.#calls.range());
     const end = kind === "restart" ? range?.end : range && endOf(range, listed);
     if (!range || end === undefined) {
       // The end of an exported log can be read from the write buffer, which would also have restored the rest.
@@ -121,6 +121,13 @@ class Repair {
   unfinished(): CursorCheck {
     const mayBeReplaced = this.#isLogLost || this.#change.kind === "failover";
     return { isLogLost: this.#isLogLost, mayBeReplaced, start: this.#exported?.end, maySkip: true };
+  }
+
+  /** The peek that confirms a log of one message can also end early, so that message has to be a new one too. */
+  async #rangeAfterRestart(): Promise<StoredRange | undefined> {
+    const range = await this.#calls.confirmedRange();
+    const mayBeOldLog = range && mayHideEnd(range) && (range.firstAt ?? 0) <= this.#change.position.oldLogTime;
+    return mayBeOldLog ? undefined : range;
   }
 
   /** Whether a log that has grown past the session's position holds another message there. */

@@ -37,8 +37,8 @@ export interface CursorCalls {
   range(): Promise<StoredRange | undefined>;
   /** Like `range`, but does not repeat a read that the broker has abandoned. */
   sampleRange(): Promise<StoredRange | undefined>;
-  /** Like `sampleRange`, but also resolves with `undefined` unless the end is certain. */
-  certainRange(): Promise<StoredRange | undefined>;
+  /** Like `sampleRange`, but also resolves with `undefined` if the end is in doubt. */
+  confirmedRange(): Promise<StoredRange | undefined>;
   /** Whether a client has subscribed since the topic was loaded, or since the last seek. */
   isLoaded(subscription: string): Promise<boolean>;
   /** Needs `ReadPayload`. Also resolves with `undefined` if the broker cannot read the message. */
@@ -96,7 +96,7 @@ export function createCursorCalls(
     },
     range: () => unlessRefused(fetchStoredRange(invoke, topic, isLocal)),
     sampleRange: () => unlessRefused(sampleStoredRange(invoke, topic)),
-    async certainRange() {
+    async confirmedRange() {
       const range = await unlessRefused(sampleStoredRange(invoke, topic));
       return range && !lacksOffsets(range) ? confirmEnd(invoke, topic, range).catch(() => undefined) : undefined;
     },

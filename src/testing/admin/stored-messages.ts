@@ -28,7 +28,11 @@ export function registerStoredMessages(router: ConnectRouter, options: AdminServ
       cached.add(first);
       return [];
     }
-    return first && isOutOfReach(topic, first) ? [] : log.slice(Number(from), Number(from) + count);
+    const exportedLength = clusterContext.metadata.topics.get(topic)?.storedLength ?? 0;
+    // Opening the next file of a large log can also take too long, which ends the read.
+    const endsAtExport = faults.has("long-log-hides-end") && from < exportedLength;
+    const end = Math.min(Number(from) + count, endsAtExport ? exportedLength : log.length);
+    return first && isOutOfReach(topic, first) ? [] : log.slice(Number(from), end);
   }
 
   /** A broker finds a message that is not cached by reading from the start of the log, so the first two are in reach. */

@@ -145,54 +145,57 @@ describe.each([
   });
 });
 
-describe.each([0, 7])("a long log with %i exported messages, whose end the broker cannot read in time", (exported) => {
-  const startLong = (sim: Simulation) => startRestartable(sim, exported, ["long-log-hides-end"]);
+describe.each([0, 1, 7])(
+  "a long log with %i exported messages, whose end the broker cannot read in time",
+  (exported) => {
+    const startLong = (sim: Simulation) => startRestartable(sim, exported, ["long-log-hides-end"]);
 
-  scenario.each(["restart", "move"])("makes no client seek or warn after a %s", async (sim, event) => {
-    const { cluster, handled, consume, produce, restart, expectHandled, seeks } = await startLong(sim);
-    const producer = await produce({ subscriptions: [billing, audit] });
-    const { app } = await consume();
-    await sim.sleep(2_000);
-    await producer.send("old", 30);
-    await (event === "restart" ? restart() : sim.sleep(1_000).then(() => cluster.moveTopic(topic, 2)));
-    handled.length = 0;
-    await sim.sleep(5_000);
-    await producer.send("new", 3);
-    await expectHandled(texts("new", 3));
-    expect([seeks(), app.warnings("BACKLOG_SUSPECT"), producer.app.warnings()]).toEqual([0, [], []]);
-  });
-
-  scenario("does not make a producer seek that was sending during a restart", async (sim) => {
-    const { consume, produce, restart, expectHandled, seeks } = await startLong(sim);
-    const { orders } = await consume();
-    const { app, send } = await produce();
-    await sim.sleep(2_000);
-    await send("old", 30);
-    await sim.sleep(1_000);
-    await orders.close();
-    await restart(async () => {
-      void send("new", 3);
-      await sim.sleep(1_000);
+    scenario.each(["restart", "move"])("makes no client seek or warn after a %s", async (sim, event) => {
+      const { cluster, handled, consume, produce, restart, expectHandled, seeks } = await startLong(sim);
+      const producer = await produce({ subscriptions: [billing, audit] });
+      const { app } = await consume();
+      await sim.sleep(2_000);
+      await producer.send("old", 30);
+      await (event === "restart" ? restart() : sim.sleep(1_000).then(() => cluster.moveTopic(topic, 2)));
+      handled.length = 0;
+      await sim.sleep(5_000);
+      await producer.send("new", 3);
+      await expectHandled(texts("new", 3));
+      expect([seeks(), app.warnings("BACKLOG_SUSPECT"), producer.app.warnings()]).toEqual([0, [], []]);
     });
-    await sim.sleep(5_000);
-    await consume();
-    await expectHandled(texts("new", 3));
-    expect([seeks(), app.warnings()]).toEqual([0, []]);
-  });
 
-  scenario("does not make a producer that starts after a restart seek", async (sim) => {
-    const { publish, consume, produce, restart, expectHandled, seeks } = await startLong(sim);
-    const { orders } = await consume();
-    await publish("old", 30);
-    await orders.close();
-    await restart();
-    await (await produce({ subscriptions: [billing] })).send("new", 3);
-    await sim.sleep(5_000);
-    await consume();
-    await expectHandled(texts("new", 3));
-    expect(seeks()).toBe(0);
-  });
-});
+    scenario("does not make a producer seek that was sending during a restart", async (sim) => {
+      const { consume, produce, restart, expectHandled, seeks } = await startLong(sim);
+      const { orders } = await consume();
+      const { app, send } = await produce();
+      await sim.sleep(2_000);
+      await send("old", 30);
+      await sim.sleep(1_000);
+      await orders.close();
+      await restart(async () => {
+        void send("new", 3);
+        await sim.sleep(1_000);
+      });
+      await sim.sleep(5_000);
+      await consume();
+      await expectHandled(texts("new", 3));
+      expect([seeks(), app.warnings()]).toEqual([0, []]);
+    });
+
+    scenario("does not make a producer that starts after a restart seek", async (sim) => {
+      const { publish, consume, produce, restart, expectHandled, seeks } = await startLong(sim);
+      const { orders } = await consume();
+      await publish("old", 30);
+      await orders.close();
+      await restart();
+      await (await produce({ subscriptions: [billing] })).send("new", 3);
+      await sim.sleep(5_000);
+      await consume();
+      await expectHandled(texts("new", 3));
+      expect(seeks()).toBe(0);
+    });
+  },
+);
 
 scenario("a consumer that has only lost its connection does not examine the log", async (sim) => {
   const { cluster, publish, consume, expectHandled } = await start(sim, 0);

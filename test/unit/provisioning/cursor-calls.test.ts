@@ -11,5 +11,5 @@ test.each([
   const response = { hasMessages: true, minOffset: 0n, maxOffset, earliestPublishTime: 0n, latestPublishTime: 1n };
   const invoke = (async () => response) as RpcInvoker;
   const calls = createCursorCalls({} as Cluster, "/default/orders", () => invoke, new AbortController().signal);
-  expect((await calls.certainRange())?.end).toBe(end);
+  expect((await calls.confirmedRange())?.end).toBe(end);
 });
