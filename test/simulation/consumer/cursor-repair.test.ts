@@ -501,32 +501,26 @@ scenario("a producer that starts after the failover repairs a log of one exporte
   await expectHandled(texts("new", 5));
 });
 
-scenario("a producer whose clock is ahead reports no loss after a planned move", async (sim) => {
-  const { cluster, consume, produce, publish, expectHandled } = await start(sim, 7);
-  await (await consume()).orders.close();
-  const app = sim.spawn();
-  app.skewClock(5_000);
-  const { send } = await produce({}, app);
-  await send("old", 3);
-  await publish("other", 1);
-  await cluster.moveTopic(topic, 2);
-  await send("new", 1);
-  await consume();
-  await expectHandled([...texts("old", 3), "other 0", "new 0"]);
-  expect(app.warnings()).toEqual([]);
-});
-
-scenario("a producer whose clock is ahead does not seek after a planned move", async (sim) => {
-  const { cluster, consume, produce, publish, expectHandled, seeks } = await start(sim, 7);
-  await consume();
-  const app = sim.spawn();
-  app.skewClock(5_000);
-  const { send } = await produce({}, app);
-  await send("old", 3);
-  await publish("other", 1);
-  await cluster.moveTopic(topic, 2);
-  await sim.sleep(2_000);
-  await send("new", 1);
-  await expectHandled([...texts("old", 3), "other 0", "new 0"]);
-  expect(seeks()).toBe(0);
-});
+scenario.each([
+  ["is down", false],
+  ["is running", true],
+])(
+  "a producer whose clock is ahead neither seeks nor reports a loss after a planned move, if the consumer %s",
+  async (sim, _, isRunning) => {
+    const { cluster, consume, produce, publish, expectHandled, seeks } = await start(sim, 7);
+    const { orders } = await consume();
+    await (isRunning || orders.close());
+    const app = sim.spawn();
+    app.skewClock(5_000);
+    const { send } = await produce({}, app);
+    await send("old", 3);
+    await publish("other", 1);
+    await cluster.moveTopic(topic, 2);
+    // A running consumer is back by then, with its cursor at the end of the log.
+    await (isRunning && sim.sleep(2_000));
+    await send("new", 1);
+    await (isRunning || consume());
+    await expectHandled([...texts("old", 3), "other 0", "new 0"]);
+    expect([seeks(), app.warnings()]).toEqual([0, []]);
+  },
+);
