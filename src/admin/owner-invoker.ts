@@ -1,4 +1,4 @@
-import type { OwnerInvoker } from "../provisioning/cursors/cursor-calls.ts";
+import type { OwnerInvoker } from "../cluster/operations/optional-admin.ts";
 import type { Admin } from "./admin.ts";
 import type { InternalSubscriptions } from "./subscriptions.ts";
 

@@ -2,6 +2,7 @@ import { createEventLog, type EventLog } from "../events.ts";
 import type { TokenState } from "./auth/credentials.ts";
 import type { LastResponses } from "./connections/last-response.ts";
 import type { CheckedBrokers } from "./connections/old-brokers.ts";
+import { Refusals } from "./errors/refusals.ts";
 import type { ClusterOptions } from "./options.ts";
 import { type AddressResolver, createAddressResolver } from "./routing/address-resolver.ts";
 import type { FailoverRecords } from "./routing/failovers.ts";
@@ -17,7 +18,7 @@ export interface ClientState {
   readonly lastResponses: LastResponses;
   readonly checkedBrokers: CheckedBrokers;
   readonly currentRegistries: Set<string>;
-  readonly refusedAdminCalls: Map<string, true>;
+  readonly refusals: Refusals;
   readonly seeds: Seeds;
   readonly addressing: AddressResolver;
   readonly tokenState: TokenState;
@@ -33,7 +34,7 @@ export function createClientState(options: ClusterOptions): ClientState {
     lastResponses,
     checkedBrokers: new Map(),
     currentRegistries: new Set(),
-    refusedAdminCalls: new Map(),
+    refusals: new Refusals(),
     seeds: createSeeds(seeds, lastResponses),
     addressing: createAddressResolver(options),
     tokenState: { cached: undefined, recent: [] },

@@ -1,24 +1,20 @@
-import { ownerInvokerOf } from "../admin/owner-invoker.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Owner } from "../cluster/routing/ownership.ts";
-import { type CursorCalls, createCursorCalls } from "../provisioning/cursors/cursor-calls.ts";
-import { defaultWindow } from "../wire/window.ts";
-import type { ResolvedSubscribeOptions } from "./options.ts";
+import type { CursorCalls } from "../provisioning/cursors/cursor-calls.ts";
 import type { CursorAccess, StallAccess } from "./partition/interfaces.ts";
-import { createWindowCalls } from "./window/window-calls.ts";
+import type { SubscriptionAdmin } from "./subscription-admin.ts";
 
 /** The subscription that a partition belongs to. */
 interface QueryHost {
   readonly context: { readonly cluster: Cluster; readonly stallTurns: StallAccess["turns"] };
-  readonly options: ResolvedSubscribeOptions;
-  readonly stallQueries: StallAccess["shared"];
+  readonly admin: SubscriptionAdmin;
   isReading(): boolean;
   missingAt(): number;
 }
 
 /**
- * What a session asks about one topic or partition, to repair its cursor and to find a stall. It uses the `admin` option
- * if that is set, and otherwise the messaging connection. A class, because applications may have thousands of sessions.
+ * What a session asks about one topic or partition, to repair its cursor and to find a stall. A class, because
+ * applications may have thousands of sessions.
  */
 export class PartitionQueries implements CursorAccess, StallAccess {
   readonly #host: QueryHost;
@@ -33,13 +29,8 @@ export class PartitionQueries implements CursorAccess, StallAccess {
     return this.#host.context.stallTurns;
   }
 
-  get shared(): StallAccess["shared"] {
-    return this.#host.stallQueries;
-  }
-
   calls(signal: AbortSignal): CursorCalls {
-    const { context, options } = this.#host;
-    return createCursorCalls(context.cluster, this.#topicName, ownerInvokerOf(options.admin), signal);
+    return this.#host.admin.cursorCalls(this.#topicName, signal);
   }
 
   maxTenureMs(owner: Owner): number {
@@ -52,11 +43,5 @@ export class PartitionQueries implements CursorAccess, StallAccess {
 
   isReading(): boolean {
     return this.#host.isReading();
-  }
-
-  async readWindow(signal: AbortSignal): Promise<number | undefined> {
-    const { context, options } = this.#host;
-    const window = await createWindowCalls(context.cluster, this.#topicName, options).read(signal);
-    return window && (window.stored ?? defaultWindow);
   }
 }

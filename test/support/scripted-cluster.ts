@@ -3,6 +3,7 @@ import { connectWith } from "../../src/client/create-client.ts";
 import type { Danube } from "../../src/client/danube.ts";
 import type { Cluster } from "../../src/cluster/cluster.ts";
 import type { Target } from "../../src/cluster/connections/connection-pool.ts";
+import { Refusals } from "../../src/cluster/errors/refusals.ts";
 import { RetryWatches } from "../../src/cluster/errors/retry-watches.ts";
 import { createStallMonitor } from "../../src/cluster/health/stall-monitor.ts";
 import { createOwnership, type Owner } from "../../src/cluster/routing/ownership.ts";
@@ -61,7 +62,7 @@ export function scriptedCluster(handlers: Record<string, Handler> = {}): Scripte
     maxTenureMs: () => Number.POSITIVE_INFINITY,
     failovers: new Map(),
     currentRegistries: new Set(),
-    refusedAdminCalls: new Map(),
+    refusals: new Refusals(),
     outages: { trackOperation: () => () => {}, probe() {}, isDown: () => false, close() {} },
     stalls: createStallMonitor(log),
     ownership: createOwnership(lookup, log, sweeper),

@@ -1,50 +1,82 @@
-import { setBounded } from "../../lib/bounded-collections.ts";
-import type { RpcMethod } from "../../wire/rpc.ts";
+// The route of the admin calls that a producer or a consumer can do without. Each gets one short attempt.
+
+import { DanubeError } from "../../errors.ts";
+import type { RpcInvoker, RpcMethod } from "../../wire/rpc.ts";
 import type { Cluster } from "../cluster.ts";
-import { withoutPartition } from "../names/topic-name.ts";
+import { Refusals } from "../errors/refusals.ts";
 import { checkLoaded, opensLog } from "./log-queries.ts";
-import { optionalTimeoutMs } from "./optional-query.ts";
-import { isRefusal } from "./subscription-queries.ts";
+import { awaitOptional, optionalTimeoutMs } from "./optional-query.ts";
 
-/** Maximum number of refusals that a client remembers. An eviction costs one more refused call. */
-const maxRefusals = 4_096;
+/** Returns a function that calls a topic's owner, starting at its advertised `address` if that is given. */
+export type OwnerInvoker = (topic: string, address?: string) => RpcInvoker;
 
-/** Whether the broker or a proxy has refused this call for the topic, or for one of its partitions. */
-export function isAdminCallRefused(cluster: Cluster, topicName: string, rpc: Pick<RpcMethod, "name">): boolean {
-  return cluster.refusedAdminCalls.has(refusalKey(topicName, rpc));
+export interface AdminRoute {
+  /** Calls the owner through the `admin` option. Default: the messaging connection to the last known owner. */
+  readonly admin?: OwnerInvoker | undefined;
+  /** The broker at which `admin` starts. */
+  readonly address?: string | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** An admin client has its own token and address. */
+const refusalsByAdmin = /* @__PURE__ */ new WeakMap<OwnerInvoker, Refusals>();
+
+export function refusalsOf(cluster: Cluster, admin: OwnerInvoker | undefined): Refusals {
+  if (!admin) {
+    return cluster.refusals;
+  }
+  const refusals = refusalsByAdmin.get(admin) ?? new Refusals();
+  refusalsByAdmin.set(admin, refusals);
+  return refusals;
 }
 
 /**
- * Makes an admin call that a consumer can do without, to the last known owner of a topic or partition. It gets one short
- * attempt, and a refused call is not repeated. Never rejects: resolves with `undefined` after any failure.
+ * Returns a function that calls the owner of a topic or partition. A call that has recently been refused is not made,
+ * and rejects with `PERMISSION_DENIED`.
  */
-export async function callOptionalAdmin<I, O>(
+export function createOptionalInvoker(cluster: Cluster, topicName: string, route: AdminRoute): RpcInvoker {
+  const { admin, address, timeoutMs = optionalTimeoutMs(), signal } = route;
+  const refusals = refusalsOf(cluster, admin);
+  const viaAdmin = admin?.(topicName, address);
+
+  const callDirectly: RpcInvoker = async (rpc, request) => {
+    const target = cluster.ownership.latest(topicName)?.target;
+    if (!target) {
+      throw new DanubeError("UNAVAILABLE", `the owner of ${topicName} is unknown`);
+    }
+    const limits = { timeoutMs: Math.min(cluster.attemptTimeoutMs, timeoutMs), signal, isOptional: true };
+    const invoke: RpcInvoker = (rpc, request) => cluster.brokers.unary(target, rpc, request, limits);
+    if (opensLog(rpc)) {
+      await checkLoaded(invoke, topicName);
+    }
+    return invoke(rpc, request);
+  };
+
+  return async (rpc, request) => {
+    let cause: unknown;
+    if (!refusals.has(topicName, rpc)) {
+      try {
+        return await (viaAdmin ? awaitOptional(viaAdmin(rpc, request), timeoutMs, signal) : callDirectly(rpc, request));
+      } catch (reason) {
+        refusals.record(topicName, rpc, reason);
+        if (viaAdmin || !refusals.has(topicName, rpc)) {
+          throw reason;
+        }
+        cause = reason;
+      }
+    }
+    throw new DanubeError("PERMISSION_DENIED", `${rpc.name} is not allowed for ${topicName}`, { cause });
+  };
+}
+
+/** Makes one such call over the messaging connection. Never rejects: resolves with `undefined` after any failure. */
+export function callOptionalAdmin<I, O>(
   cluster: Cluster,
   topicName: string,
   rpc: RpcMethod<I, O>,
   request: Partial<I>,
   signal?: AbortSignal,
 ): Promise<O | undefined> {
-  const { brokers, ownership, attemptTimeoutMs, refusedAdminCalls } = cluster;
-  const owner = ownership.latest(topicName);
-  if (!owner || isAdminCallRefused(cluster, topicName, rpc)) {
-    return undefined;
-  }
-  const limits = { timeoutMs: Math.min(attemptTimeoutMs, optionalTimeoutMs()), signal, isOptional: true };
-  try {
-    if (opensLog(rpc)) {
-      await checkLoaded((lookup, query) => brokers.unary(owner.target, lookup, query, limits), topicName);
-    }
-    return await brokers.unary(owner.target, rpc, request, limits);
-  } catch (reason) {
-    if (isRefusal(reason)) {
-      setBounded(refusedAdminCalls, refusalKey(topicName, rpc), true, maxRefusals);
-    }
-    return undefined;
-  }
-}
-
-/** Permissions are granted by topic, and a proxy allows single calls. */
-function refusalKey(topicName: string, { name }: Pick<RpcMethod, "name">): string {
-  return `${name} ${withoutPartition(topicName)}`;
+  return createOptionalInvoker(cluster, topicName, { signal })(rpc, request).catch(() => undefined);
 }

@@ -2,8 +2,6 @@ import { explainConsumerStall } from "../../../gen/danube_admin/danube_admin_wir
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Condition } from "../../cluster/health/stall-monitor.ts";
 import { type FeatureRequirement, queryOwner } from "../../cluster/operations/admin-query.ts";
-import { callOptionalAdmin } from "../../cluster/operations/optional-admin.ts";
-import { awaitOptional } from "../../cluster/operations/optional-query.ts";
 import { type BrokerDiagnosis, toDiagnosis } from "../../cluster/operations/topic-admin.ts";
 import { unlessAborted } from "../../lib/abort.ts";
 import { timeLimit } from "../../lib/timeout.ts";
@@ -57,21 +55,6 @@ export async function explain(
     broker ? [formatAdvice(topic, subscription, broker)] : [],
   );
   return { reasons: [...reasons, ...brokerAdvice], partitions };
-}
-
-/** Fetches the broker's diagnosis of one topic or partition, for a caller that can do without it. Never rejects. */
-export async function tryDiagnose(
-  cluster: Cluster,
-  { admin, subscription }: Pick<SubscribeOptions, "admin"> & { subscription: string },
-  topic: string,
-  signal: AbortSignal,
-): Promise<BrokerDiagnosis | undefined> {
-  if (admin) {
-    const query = admin.subscriptions.explain(topic, subscription);
-    return (await awaitOptional(query, queryTimeoutMs, signal).catch(() => []))[0];
-  }
-  const response = await callOptionalAdmin(cluster, topic, explainConsumerStall, { topic, subscription }, signal);
-  return response && toDiagnosis(response, subscription);
 }
 
 /** Translates a broker's diagnosis into advice for users of this client. */

@@ -56,7 +56,7 @@ export class CancellationPoller {
       const results = await Promise.all(batch.map((delivery) => this.#isGone(delivery).catch(() => false)));
       for (const [i, delivery] of batch.entries()) {
         if (results[i] && this.#watched.delete(delivery)) {
-          delivery.source.abandon(delivery);
+          void delivery.source.abandon(delivery);
         }
       }
     }

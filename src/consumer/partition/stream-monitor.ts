@@ -1,5 +1,5 @@
 import { clearInterval, now, setInterval } from "../../lib/time.ts";
-import { unrefTimer } from "../../lib/timers.ts";
+import { sleep, unrefTimer } from "../../lib/timers.ts";
 
 /** A consumer with an open stream that needs periodic checks. */
 interface MonitoredConsumer {
@@ -11,7 +11,7 @@ interface MonitoredConsumer {
 
 const tickMs = 250;
 const checkIntervalMs = 1_000;
-const maxChecksPerSecond = 50;
+const maxCallsPerSecond = 50;
 const monitors = new WeakMap<object, StreamMonitor>();
 
 export function monitorOf(client: object): StreamMonitor {
@@ -21,16 +21,23 @@ export function monitorOf(client: object): StreamMonitor {
 }
 
 /**
- * Monitors a client's subscriptions with a single timer and a fixed limit on checks per second. With up to 50
- * consumers, each is checked once per second, so a topic move is detected within two seconds.
+ * Monitors a client's subscriptions with a single timer and a fixed limit on calls per second, which the polls of its
+ * standbys share. With up to 50 consumers, each is checked once per second, so a topic move is detected within two
+ * seconds.
  */
 class StreamMonitor {
   readonly #consumers = new Map<MonitoredConsumer, { dueAt: number }>();
   #timer: ReturnType<typeof setInterval> | undefined;
+  #nextPollAt = 0;
+  /** The calls that standbys have made since the latest tick. */
+  #pollCalls = 0;
 
   add(consumer: MonitoredConsumer): void {
     this.#consumers.set(consumer, { dueAt: now() + checkIntervalMs });
-    this.#timer ??= setInterval(() => this.#tick(now()), tickMs);
+    if (this.#timer === undefined) {
+      this.#pollCalls = 0;
+      this.#timer = setInterval(() => this.#tick(now()), tickMs);
+    }
     // Open streams, and sessions waiting for one, already keep the process alive.
     unrefTimer(this.#timer);
   }
@@ -42,8 +49,20 @@ class StreamMonitor {
     }
   }
 
+  /** Spaces the polls of standbys. They get what the health checks leave of the limit, and at least half of it. */
+  async waitForTurn(calls: number, signal: AbortSignal): Promise<void> {
+    const callsPerSecond = maxCallsPerSecond - Math.min(this.#consumers.size, maxCallsPerSecond / 2);
+    const waitMs = this.#nextPollAt - now();
+    this.#nextPollAt = Math.max(this.#nextPollAt, now()) + (1_000 * calls) / callsPerSecond;
+    if (waitMs > 0) {
+      await sleep(waitMs, signal);
+    }
+    this.#pollCalls += calls;
+  }
+
   #tick(currentTime: number): void {
-    let remainingChecks = Math.ceil((maxChecksPerSecond * tickMs) / 1_000);
+    let remainingChecks = Math.ceil((maxCallsPerSecond * tickMs) / 1_000) - this.#pollCalls;
+    this.#pollCalls = 0;
     // Least recently checked first: each consumer moves to the end of the map when it is checked.
     for (const [consumer, schedule] of [...this.#consumers]) {
       consumer.tick();

@@ -6,15 +6,19 @@ const redeliveryTimeoutMs = 3_000;
 
 /**
  * A failover subscription promotes another name while a consumer reconnects, and does not tell the consumer. The only
- * sign is that its messages do not return on the new stream. They are then marked as lost.
+ * sign is that its messages do not return on the new stream. Those that wait must therefore return before they start,
+ * and the others are marked as lost after a while.
  *
- * Call this when the same consumer has opened a new stream. A new consumer may hold the only copies from a lost log.
+ * Call this for a new stream only if the log is intact. Otherwise, the consumer may hold the only copies.
  */
 export function giveUpUnreturnedMessages(session: SessionView): void {
   const { stream, messages } = session;
   const held = messages?.ledger.currentDeliveries() ?? [];
   if (held.length === 0) {
     return;
+  }
+  if (session.dispatch === "reliable") {
+    session.markLost(held.filter(({ attempts }) => attempts === 0));
   }
   delay(() => {
     const isIdle = stream === session.stream && !stream?.result && messages?.ledger.currentDeliveries().length === 0;

@@ -8,7 +8,6 @@ import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/orders";
 const billing = { topic, subscription: "billing", type: "failover" } as const;
-/** Long enough for a displaced replica to go on standby, with or without ManageTopic. */
 const settleMs = 3_000;
 
 describe.each([true, false])("failover (ManageTopic: %s)", (hasPermission) => {
@@ -16,7 +15,9 @@ describe.each([true, false])("failover (ManageTopic: %s)", (hasPermission) => {
     const cluster = await sim.startCluster(options);
     await cluster.createTopic(topic, topicOptions);
     if (!hasPermission) {
-      cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
+      for (const rpc of ["ExplainConsumerStall", "GetSubscriptionFailurePolicy"] as const) {
+        cluster.fault({ rpc, ...denied });
+      }
     }
     /** The messages that any replica has handled, in order. */
     const all: string[] = [];
@@ -47,179 +48,154 @@ describe.each([true, false])("failover (ManageTopic: %s)", (hasPermission) => {
   }
 
   scenario.each([
-    ["crashes", 1],
-    ["crashes", 3],
-    ["closes", 1],
-    ["closes", 3],
-  ])("after the active replica %s, one of %i standbys takes over within a second", async (sim, end, count) => {
-    const { all, start, publish } = await setUp(sim);
-    const standbys = [];
-    for (let i = 0; i < count; i++) {
-      standbys.push(await start());
-    }
-    const active = await start({}, 10_000);
-    await (end === "crashes" ? active.app.kill() : active.orders.close());
-    const publishing = publish(30, 100);
-    await sim.until(() => all.length > 0, 1_000);
-    expect(all).toEqual(await publishing);
-    await sim.sleep(settleMs);
-    expect(standbys.filter(({ orders }) => orders.status().ready)).toHaveLength(1);
-    expect(standbys.flatMap(({ app }) => app.warnings())).toEqual([]);
+    ["crashes", "reliable"],
+    ["closes", "reliable"],
+    ["crashes", "non-reliable"],
+    ["closes", "non-reliable"],
+  ] as const)("the first replica stays active until it %s (%s)", async (sim, end, dispatch) => {
+    const { cluster, start, publish } = await setUp(sim, { dispatch });
+    const [first, second, third] = [await start(), await start(), await start()];
+    const sent = await publish(3, 100);
+    expect([first.handled, second.states(), third.states()]).toEqual([sent, ["attached"], ["attached"]]);
+    await (end === "crashes" ? first.app.kill() : first.orders.close());
+    await sim.sleep(10);
+    const later = await publish(30, 100);
+    expect([second.handled, third.handled, second.orders.status().missed]).toEqual([later, [], 0]);
+    expect([cluster.calls("Subscribe"), cluster.calls("ReceiveMessages")]).toEqual([3, 3]);
+    expect([second, third].flatMap(({ app }) => app.warnings())).toEqual([]);
   });
 
-  scenario("a standby takes over all partitions, and yields them to the next replica", async (sim) => {
-    const { all, start, publish } = await setUp(sim, { partitions: 3 }, { brokers: 3 });
-    const standby = await start();
-    (await start()).app.kill();
-    await publish(3, 0);
-    await sim.until(() => all.length === 3, 1_000);
-    const newest = await start();
+  scenario("a waiting replica takes over all partitions", async (sim) => {
+    const { start, publish } = await setUp(sim, { partitions: 3 }, { brokers: 3 });
+    const [active, waiting] = [await start(), await start()];
+    active.app.kill();
     await publish(3, 100);
-    expect([standby.states(), newest.handled.length]).toEqual([["standby", "standby", "standby"], 3]);
+    expect(waiting.handled).toHaveLength(3);
   });
 
-  scenario("a standby of an idle topic reports the takeover after a close", async (sim) => {
-    const { start } = await setUp(sim);
-    const standby = await start();
-    await (await start()).orders.close();
-    await sim.until(() => standby.orders.status().ready, 1_000);
+  scenario("a rolling deploy runs every message once, and one at a time", async (sim) => {
+    const { cluster } = await setUp(sim);
+    const steps: string[] = [];
+    async function deploy() {
+      const app = sim.spawn();
+      const orders = await app.connect().subscribe(billing);
+      void orders.run(async ({ text }) => {
+        steps.push(`start ${text()}`);
+        await app.sleep(400);
+        steps.push(`end ${text()}`);
+      });
+      return { app, orders };
+    }
+    let replica = await deploy();
+    const sent = numberedTexts(40);
+    for (const text of sent) {
+      await cluster.publish(topic, text);
+    }
+    for (let i = 0; i < 3; i++) {
+      const successor = await deploy();
+      await sim.sleep(settleMs);
+      await replica.orders.close();
+      expect(replica.app.warnings()).toEqual([]);
+      replica = successor;
+    }
+    await sim.sleep(20_000);
+    expect(steps).toEqual(sent.flatMap((text) => [`start ${text}`, `end ${text}`]));
   });
 
-  scenario.each([4, 60])("a standby leaves a busy topic to the newest replica (%i ms away)", async (sim, rttMs) => {
-    const { start, publish } = await setUp(sim);
-    const standby = await start();
-    await start();
-    const publishing = publish(400, 2);
-    const newest = await start({}, settleMs, rttMs);
-    expect(newest.handled.at(-1)).toBe((await publishing).at(-1));
-    expect([standby.handled, newest.states()]).toEqual([[], ["attached"]]);
-  });
-
-  scenario("a standby leaves the subscription to a replica that starts right after a close", async (sim) => {
-    const { start, publish } = await setUp(sim);
-    const standby = await start();
-    await (await start()).orders.close();
-    const newest = await start();
-    const sent = await publish(3, 500);
-    expect([standby.handled, newest.handled]).toEqual([[], sent]);
-    newest.app.kill();
-    await publish(1, 1_000);
-    expect(standby.handled).toHaveLength(1);
-  });
-
-  scenario("a standby never takes the stream to probe", async (sim) => {
+  scenario("a long job causes no warning", async (sim) => {
     const { cluster, start } = await setUp(sim);
-    await start();
-    await start();
-    const streams = cluster.calls("ReceiveMessages");
-    await sim.sleep(15_000);
-    expect(cluster.calls("ReceiveMessages")).toBe(streams);
+    const app = sim.spawn();
+    let starts = 0;
+    void (await app.connect().subscribe(billing)).run(() => app.sleep(600_000).then(() => void starts++));
+    const waiting = await start();
+    await cluster.publish(topic, "long");
+    await cluster.publish(topic, "next");
+    await sim.sleep(610_000);
+    expect([starts, waiting.handled, app.warnings(), waiting.app.warnings()]).toEqual([1, [], [], []]);
   });
 
-  scenario.each(["move", "restart", "reset"])(
-    "the roles survive a %s, and so does the takeover",
+  scenario.each(["move", "restart"])("one replica handles all messages after a %s", async (sim, event) => {
+    const { cluster, start, publish } = await setUp(sim, {}, { brokers: 2 });
+    const replicas = [await start(), await start()];
+    const owner = ownerOf(cluster, topic);
+    if (event === "move") {
+      await cluster.moveTopic(topic, 1 - owner);
+    } else {
+      await cluster.kill(owner);
+      await sim.sleep(1_000);
+      await cluster.restart(owner);
+    }
+    const sent = await publish(15, 1_000);
+    expect(replicas.map(({ handled }) => handled).sort((a, b) => a.length - b.length)).toEqual([[], sent]);
+  });
+
+  /** Starts a distant replica, which returns after a near one. Its jobs take a second each. */
+  async function startDistant(sim: Simulation) {
+    const app = sim.spawn({ rttMs: 20 });
+    const orders = await app.connect().subscribe(billing);
+    const started: { text: string; signal: AbortSignal }[] = [];
+    void orders.run(({ text }, { signal }) => {
+      started.push({ text: text(), signal });
+      return app.sleep(text() === "long" ? 60_000 : 1_000, signal);
+    });
+    return { app, started };
+  }
+
+  scenario("a replica that has been replaced during a reconnect aborts its handler", async (sim) => {
+    const { cluster, start } = await setUp(sim);
+    const { app, started } = await startDistant(sim);
+    await cluster.publish(topic, "long");
+    await cluster.publish(topic, "next");
+    await sim.sleep(100);
+    app.link.reset();
+    await sim.sleep(10_000);
+    expect(started.map(({ signal }) => signal.aborted)).toEqual([false]);
+
+    const second = await start({}, 0);
+    app.link.reset();
+    await sim.sleep(10_000);
+    expect([second.handled, started.map(({ signal }) => signal.aborted)]).toEqual([["long", "next"], [true]]);
+  });
+
+  scenario.each(["reconnect", "move"])(
+    "a replica that is replaced in a %s starts no further message",
     async (sim, event) => {
       const { cluster, start, publish } = await setUp(sim, {}, { brokers: 2 });
-      const standby = await start();
-      const active = await start({}, 11_000);
-      const owner = ownerOf(cluster, topic);
-      if (event === "move") {
-        await cluster.moveTopic(topic, 1 - owner);
-      } else if (event === "restart") {
-        await cluster.kill(owner);
-        await sim.sleep(1_000);
-        await cluster.restart(owner);
-      } else {
-        standby.app.link.reset();
-      }
-      const sent = await publish(15, 1_000);
-      expect([standby.handled, active.handled]).toEqual([[], sent]);
-      active.app.kill();
-      await publish(1, 1_000);
-      expect(standby.handled).toHaveLength(1);
+      const { app, started } = await startDistant(sim);
+      const near = await start({}, 0, 1);
+      const sent = await publish(8, 1);
+      await sim.sleep(100);
+      await (event === "move" ? cluster.moveTopic(topic, 1 - ownerOf(cluster, topic)) : app.link.reset());
+      await sim.sleep(10_000);
+      expect([near.handled, started.map(({ text }) => text)]).toEqual([sent, sent.slice(0, 1)]);
     },
   );
 
-  scenario("a standby takes over although a proxy refuses CloseConsumer", async (sim) => {
-    const { cluster, start, publish } = await setUp(sim);
-    cluster.fault({ rpc: "CloseConsumer", ...denied });
-    const standby = await start();
-    await (await start()).orders.close();
-    const sent = await publish(1, 1_000);
-    expect([standby.handled, standby.app.warnings()]).toEqual([sent, []]);
+  scenario("a replica keeps its waiting messages if the log is lost", async (sim) => {
+    const { cluster, publish } = await setUp(sim, {}, { brokers: 2, faults: ["killed-broker-loses-log"] });
+    const { started } = await startDistant(sim);
+    const sent = await publish(10, 1);
+    await sim.sleep(100);
+    await cluster.kill(ownerOf(cluster, topic));
+    await sim.sleep(15_000);
+    expect(started.map(({ text, signal }) => [text, signal.aborted])).toEqual(sent.map((text) => [text, false]));
   });
 
-  scenario("a standby that closes leaves no consumer behind", async (sim) => {
-    const { start } = await setUp(sim, {}, { maxConsumersPerSubscription: 2 });
-    const standby = await start();
-    await start();
-    await standby.orders.close();
-    expect((await start({ name: "other" }, 0)).states()).toEqual(["attached"]);
-  });
-
-  describe("on a non-reliable topic", () => {
-    scenario.each([10, 5_000])("a standby handles every message after a crash (%i ms apart)", async (sim, ms) => {
-      const { start, publish } = await setUp(sim, { dispatch: "non-reliable" });
-      const standby = await start();
-      (await start()).app.kill();
-      await sim.sleep(10);
-      const sent = await publish(ms < 1_000 ? 150 : 3, ms);
-      expect([standby.handled, standby.states(), standby.app.warnings()]).toEqual([sent, ["attached"], []]);
-    });
-
-    scenario("a standby handles the messages that it gets while a newer replica starts", async (sim) => {
-      const { all, start, publish } = await setUp(sim, { dispatch: "non-reliable" });
-      const standby = await start();
-      const old = await start();
-      const publishing = publish(200, 5);
-      const newest = await start({}, settleMs, 40);
-      const sent = await publishing;
-      expect(standby.handled.length).toBeGreaterThan(0);
-      expect(all.length + old.orders.status().dropped + newest.orders.status().dropped).toBe(sent.length);
-      expect([standby.states(), newest.handled.at(-1)]).toEqual([["standby"], sent.at(-1)]);
-    });
-  });
-
-  describe("with different names", () => {
-    scenario.each(["crashes", "closes"])("the first replica stays active until it %s", async (sim, end) => {
-      const { start, publish } = await setUp(sim);
-      const first = await start({ name: "pod-1" }, 0);
-      const second = await start({ name: "pod-2" }, 0);
-      const sent = await publish(3, 100);
-      expect([first.handled, second.handled, second.states()]).toEqual([sent, [], ["attached"]]);
-      await (end === "crashes" ? first.app.kill() : first.orders.close());
-      await publish(1, 100);
-      expect([second.handled.length, second.orders.status().missed, second.app.warnings()]).toEqual([1, 0, []]);
-    });
-
-    scenario("a replica that has been replaced during a reconnect aborts its handler", async (sim) => {
-      const { cluster, start } = await setUp(sim);
-      const app = sim.spawn({ rttMs: 20 });
-      const orders = await app.connect().subscribe({ ...billing, name: "pod-1" });
-      const signals: AbortSignal[] = [];
-      void orders.run((_, { signal }) => {
-        signals.push(signal);
-        return app.sleep(60_000, signal);
-      });
-      await cluster.publish(topic, "job");
-      await cluster.publish(topic, "next");
-      await sim.sleep(100);
-      app.link.reset();
-      await sim.sleep(10_000);
-      expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
-
-      const second = await start({ name: "pod-2" }, 0);
-      app.link.reset();
-      await sim.sleep(10_000);
-      expect([second.handled, signals.map(({ aborted }) => aborted)]).toEqual([["job", "next"], [true]]);
-    });
+  scenario("of two replicas with the same name, the newer one takes over", async (sim) => {
+    const { start, publish } = await setUp(sim);
+    const [older, newer] = [await start({ name: "ledger" }), await start({ name: "ledger" }, 10_000)];
+    const sent = await publish(3, 100);
+    expect([older.states(), newer.handled]).toEqual([["standby"], sent]);
+    await newer.orders.close();
+    await publish(1, 1_000);
+    expect(older.handled).toHaveLength(1);
   });
 
   describe("if the subscription was loaded as exclusive", () => {
-    scenario("a replica with another name waits on standby", async (sim) => {
+    scenario("a replica waits on standby", async (sim) => {
       const { start, publish } = await setUp(sim);
       const first = await start({ type: "exclusive" }, 0);
-      const second = await start({ name: "pod-2" });
+      const second = await start();
       expect([second.states(), second.app.events.map(({ type }) => type).filter((type) => type === "standby")]).toEqual(
         [["standby"], ["standby"]],
       );
@@ -227,28 +203,5 @@ describe.each([true, false])("failover (ManageTopic: %s)", (hasPermission) => {
       const sent = await publish(1, 1_000);
       expect([second.handled, second.states(), second.app.warnings()]).toEqual([sent, ["attached"], []]);
     });
-
-    scenario("a standby with the same name takes over after a close", async (sim) => {
-      const { cluster, start, publish } = await setUp(sim);
-      await (await start({ type: "exclusive" }, 0)).orders.close();
-      const standby = await start();
-      const active = await start({}, 10_000);
-      expect(cluster.calls("Subscribe")).toBe(4);
-      await active.orders.close();
-      const sent = await publish(1, 1_000);
-      expect(standby.handled).toEqual(sent);
-    });
-  });
-
-  scenario("a standby stops waiting under its own name if the subscription was loaded as shared", async (sim) => {
-    const { all, start, publish } = await setUp(sim);
-    await (await start({ type: "shared" }, 0)).orders.close();
-    const standby = await start();
-    const active = await start();
-    await publish(100, 10);
-    await sim.sleep(500);
-    expect(all.splice(0)).toHaveLength(100);
-    const sent = await publish(50, 10);
-    expect([all, standby.handled, active.states()]).toEqual([sent, [], ["attached"]]);
   });
 });

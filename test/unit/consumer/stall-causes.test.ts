@@ -30,7 +30,7 @@ interface State extends Partial<Pick<Evidence, "type">> {
 }
 
 function causesOf({ type = "shared", both = {}, later, received: offset, redeliveries = 5 }: State) {
-  const received = new ReceivedOffsets(-1);
+  const received = new ReceivedOffsets();
   if (offset !== undefined) {
     received.add({ msgId: { topicOffset: BigInt(offset) }, deliveryCount: 1 } as DeliveredMessage);
   }

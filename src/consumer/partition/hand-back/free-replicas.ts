@@ -53,7 +53,7 @@ export class FreeReplicas {
   /** Whether another replica holds no message. Resolves with `undefined` if the broker does not tell. */
   async isAnyIdle(stream: ConsumerStream, signal: AbortSignal): Promise<boolean | undefined> {
     const { options, messages } = this.#session;
-    const diagnosis = await options.diagnose?.(signal);
+    const diagnosis = await options.admin?.diagnose(options.topicName, signal);
     if (!diagnosis) {
       return undefined;
     }
