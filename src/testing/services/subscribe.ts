@@ -50,6 +50,8 @@ export function joinTopic(topic: Topic, request: ConsumerRequest, options: Broke
     const reason = "the Exclusive subscription can't be shared with other consumers";
     throw subscribeError(topic, `Not allowed to add the Consumer: ${consumerName}, ${reason}`);
   }
+  // Every new consumer overwrites the stored type, which may then differ from the loaded one.
+  record.subscriptionTypes.set(name, type);
   return topic.addConsumer(subscription, consumerName, keyFilters).id;
 }
 
