@@ -1,5 +1,8 @@
-import { expect, test } from "vitest";
-import { connect, defineTopic, text } from "../../src/entries/main.ts";
+import { describe, expect, test } from "vitest";
+import { mergeHandlerOptions } from "../../packages/nestjs/src/handler-options.ts";
+import { resolveSubscribeOptions } from "../../src/consumer/options.ts";
+import { connect, defineTopic, type SubscribeOptions, text } from "../../src/entries/main.ts";
+import { definitionKey } from "../../src/provisioning/own-entries.ts";
 
 const topic = "/default/orders";
 const schema = text("orders-value");
@@ -7,6 +10,7 @@ const subscriptions = [
   { name: "billing", deadLetter: "/default/dead-orders" },
   { name: "mail", type: "exclusive" },
 ] as const;
+const entries = { [definitionKey]: { topic, subscriptions: [{ name: "billing" }, subscriptions[1]] } };
 
 test("gives producers and consumers the same settings", () => {
   const create = {
@@ -17,8 +21,8 @@ test("gives producers and consumers the same settings", () => {
   expect(defineTopic({ topic, schema, partitions: 3, subscriptions })).toEqual({
     producer: { topic, schema, ...create },
     consumers: {
-      billing: { topic, schema, subscription: "billing", deadLetter: "/default/dead-orders", create },
-      mail: { topic, schema, subscription: "mail", type: "exclusive", create },
+      billing: { topic, schema, subscription: "billing", deadLetter: "/default/dead-orders", create, ...entries },
+      mail: { topic, schema, subscription: "mail", type: "exclusive", create, ...entries },
     },
   });
 });
@@ -26,7 +30,7 @@ test("gives producers and consumers the same settings", () => {
 test("with create: false, nothing creates the topic or lists its subscriptions", () => {
   const { producer, consumers } = defineTopic({ topic, schema, partitions: 3, subscriptions, create: false });
   expect(producer).toEqual({ topic, schema, dispatch: "reliable", partitions: 3, create: false });
-  expect(consumers.mail).toEqual({ topic, schema, subscription: "mail", type: "exclusive" });
+  expect(consumers.mail).toEqual({ topic, schema, subscription: "mail", type: "exclusive", ...entries });
 });
 
 test("the intent realtime makes a topic non-reliable", () => {
@@ -85,4 +89,56 @@ test('passes "from" to the producer and to every consumer that may create the su
   expect(() => defineTopic({ topic: "orders", dispatch: "non-reliable", subscriptions })).toThrow(
     '"subscriptions[1].from" requires reliable dispatch',
   );
+});
+
+describe("a consumer's own entry", () => {
+  const resolve = (options: SubscribeOptions) => resolveSubscribeOptions(options, { createTimeoutMs: 1 });
+  const ledger = { name: "ledger", type: "key-shared", from: "beginning" } as const;
+  const subscriptions = [{ name: "billing" }, ledger] as const;
+  const create = { dispatch: "reliable", subscriptions } as const;
+  const defined = defineTopic({ topic, subscriptions }).consumers;
+  const deployed = defineTopic({ topic, subscriptions, create: false }).consumers;
+
+  function viaNest({ topic, ...danube }: SubscribeOptions): SubscribeOptions {
+    const handler = Object.assign(async () => {}, { extras: { danube } });
+    return { ...(mergeHandlerOptions("orders", handler) as SubscribeOptions), topic };
+  }
+
+  describe.each<[string, (name: "billing" | "ledger") => SubscribeOptions]>([
+    ["a definition", (name) => defined[name]],
+    ["a definition with create: false", (name) => deployed[name]],
+    ["a definition whose create is removed", (name) => ({ ...defined[name], create: undefined })],
+    ["a definition with a short topic name", (name) => ({ ...deployed[name], topic: "orders" })],
+    ["a definition in a NestJS handler", (name) => viaNest(deployed[name])],
+    ["create.subscriptions", (subscription) => ({ topic, subscription, create })],
+  ])("in %s", (_, optionsOf) => {
+    test.each<["billing" | "ledger", Partial<SubscribeOptions>, RegExp]>([
+      ["billing", { type: "failover" }, /^"type" must match .* expected "shared", received "failover"; set it in/],
+      ["ledger", { type: "shared" }, /^"type" must match the entry "ledger" .* expected "key-shared"/],
+      ["billing", { from: "beginning" }, /^"from" must match .* expected "next", received "beginning"; set it in/],
+      ["ledger", { from: "next" }, /^"from" must match .* expected "beginning"/],
+      ["billing", { from: new Date(0) }, /^"from" must match .* seek the subscription$/],
+      ["billing", { from: 0 }, /^"from" must match .* seek the subscription$/],
+    ])("%s rejects %j", (name, override, message) => {
+      const subscribe = () => resolve({ ...optionsOf(name), ...override });
+      expect(subscribe).toThrow(TypeError);
+      expect(subscribe).toThrow(message);
+    });
+
+    test("supplies the defaults, and accepts the same values", () => {
+      const expected = { type: "key-shared", from: "beginning", isTypeStated: true };
+      expect(resolve({ ...optionsOf("ledger"), type: undefined, from: undefined })).toMatchObject(expected);
+      expect(resolve(optionsOf("billing"))).toMatchObject({ type: "shared", from: "next", isTypeStated: false });
+      expect(resolve({ ...optionsOf("billing"), type: "shared", from: "next" }).isTypeStated).toBe(true);
+    });
+  });
+
+  test.each([{ topic: "/default/refunds" }, { subscription: "audit" }])("does not apply to %j", (other) => {
+    expect(resolve({ ...deployed.billing, ...other, type: "failover" }).type).toBe("failover");
+  });
+
+  test("applies to a non-reliable topic", () => {
+    const { consumers } = defineTopic({ topic, dispatch: "non-reliable", subscriptions: [{ name: "live" }] });
+    expect(() => resolve({ ...consumers.live, type: "exclusive" })).toThrow('"type" must match');
+  });
 });

@@ -32,14 +32,16 @@ export type DanubeHandlerOptions = Partial<Omit<SubscribeOptions<unknown>, "topi
 export function mergeHandlerOptions(route: string, first: MessageHandler): DanubeHandlerOptions {
   const merged: Record<string, unknown> = {};
   for (let handler: MessageHandler | undefined = first; handler; handler = handler.next as MessageHandler | undefined) {
-    for (const [name, value] of Object.entries(handler.extras?.["danube"] ?? {})) {
+    const options = handler.extras?.["danube"] ?? {};
+    for (const [name, value] of Object.entries(options)) {
       if (name in merged && !isDeepEqual(merged[name], value)) {
         throw new TypeError(
           `conflicting values for "${name}": the handlers for pattern ${route} share one subscription`,
         );
       }
-      merged[name] = value;
     }
+    // This also copies the symbol by which `subscribe` finds the entry of a definition.
+    Object.assign(merged, options);
   }
   rejectTopicOption(`the options of the handler for pattern ${route}`, merged);
   return merged;
