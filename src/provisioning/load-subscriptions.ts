@@ -56,8 +56,8 @@ export function selectSubscriptions({ listed, stored = [] }: Pick<LoadOptions, "
 }
 
 /**
- * Loads the subscriptions of a reliable topic or partition on its owner, each with the type that it had. Resolves with
- * whether all subscriptions are known to be loaded.
+ * Loads the subscriptions of a reliable topic or partition on its owner, each with its listed type, or else the one that
+ * it had. Resolves with whether all subscriptions are known to be loaded.
  */
 export async function loadSubscriptions(
   cluster: Cluster,
@@ -91,7 +91,8 @@ export async function loadSubscriptions(
     // The setup has created a listed subscription, so it exists for as long as brokers list it.
     const listedType = stored.includes(listedNameOf(name)) ? spec?.type : undefined;
     const isInconclusive = found === undefined || found === "missing" || found === "untyped";
-    const type = isInconclusive ? listedType : found;
+    // The stored type may be that of a visitor, such as the official CLI.
+    const type = isInconclusive ? listedType : (spec?.type ?? found);
     return type ? [{ name, type }] : [];
   }
 

@@ -1,5 +1,6 @@
-// The first Subscribe after a load sets a subscription's type. Only a seek unloads a single subscription.
+// The first Subscribe after a load sets a subscription's type. Only a seek unloads a subscription and keeps it.
 
+import { shellCommand } from "../lib/shell-command.ts";
 import { seekCommand } from "./cursors/cursor-calls.ts";
 
 /**
@@ -10,17 +11,34 @@ const maxSeekBacklog = 512;
 
 /** Where a subscription stands in one topic or partition. */
 export interface SubscriptionPosition {
+  readonly topicName: string;
   /** The offset of its oldest unacknowledged message. */
   readonly cursor: number;
   readonly backlog: number;
 }
 
-/** Describes how to change the type of a subscription in a topic or partition without losing its backlog. */
-export function typeChangeProcedure(topicName: string, subscription: string, position?: SubscriptionPosition): string {
-  const start = 'to change the type and keep the backlog, set the same "type" wherever the subscription is listed';
-  const seek = (offset: number | string) =>
-    `stop consumers of other types, and run \`${seekCommand(topicName, subscription, offset)}\``;
-  return position && position.backlog <= maxSeekBacklog
-    ? `${start}, ${seek(position.cursor)}`
-    : `${start}, drain the backlog to at most ${maxSeekBacklog} messages, ${seek("OFFSET")} with the offset of the oldest unhandled message`;
+/**
+ * Describes how to change the type of a subscription without losing its backlog.
+ *
+ * @param positions Those of the affected partitions, if they are known.
+ */
+export function typeChangeProcedure(
+  topicName: string,
+  subscription: string,
+  positions?: readonly SubscriptionPosition[] | "non-reliable",
+): string {
+  const list = 'set the same "type" wherever the subscription is listed';
+  if (positions === "non-reliable") {
+    const command = shellCommand("danube-js subscriptions unsubscribe", [topicName, subscription]);
+    return `to change the type, ${list}, stop its consumers, and run \`${command}\``;
+  }
+  const start = `to change the type and keep the backlog, ${list}`;
+  const stop = "stop any consumers of another type";
+  if (positions?.every(({ backlog }) => backlog <= maxSeekBacklog)) {
+    const commands = positions.map(({ topicName, cursor }) => seekCommand(topicName, subscription, cursor));
+    return `${start}, ${stop}, and run \`${commands.join(" && ")}\` before the backlog exceeds ${maxSeekBacklog} messages`;
+  }
+  const drain = `drain the backlog to at most ${maxSeekBacklog} messages per partition with the current type`;
+  const command = seekCommand(topicName, subscription, "TIME");
+  return `${start}, ${drain}, ${stop}, and run \`${command}\` with a time just before the oldest unhandled message`;
 }

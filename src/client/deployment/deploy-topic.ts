@@ -16,12 +16,16 @@ import { internalsOf } from "../internals.ts";
 import { registerSchema } from "../register-schema.ts";
 import { applyPlan } from "./apply-plan.ts";
 import { type DesiredTopic, type Inspection, inspectTopic } from "./inspect-topic.ts";
+import { compareTypes } from "./subscription-types.ts";
 
 /** The result of {@link deployTopic}, as human-readable lines. */
 export interface Deployment {
   /** What the call has created or changed. Empty if everything was in place. */
   changes: string[];
-  /** The subscriptions and partitions that the brokers have, but the definition does not. They are kept. */
+  /**
+   * The subscriptions and partitions that the brokers have, but the definition does not, and the subscriptions that are
+   * loaded with another type. They are kept.
+   */
   differences: string[];
 }
 
@@ -70,7 +74,7 @@ export async function deployTopic(
     changes.push(...(await applyPlan(clients, inspected)));
   }
   // Dead-letter topics may have further readers and any number of partitions.
-  return { changes, differences: inspection.differences };
+  return { changes, differences: [...inspection.differences, ...(await compareTypes(clients, inspection))] };
 }
 
 function plansOf(definition: TopicDefinition<never, unknown>): { main: DesiredTopic; deadLetters: string[] } {

@@ -1,5 +1,5 @@
 import { describe, expect } from "vitest";
-import { failure, setUp, texts, warningsOf } from "../fixture.ts";
+import { denied, failure, setUp, texts, warningsOf } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 
@@ -160,8 +160,9 @@ scenario.each([false, true])("a creation that nothing awaits ends with its broke
 scenario.each([
   ["shared", true],
   ["key-shared", false],
-] as const)("a consumer with keys on a %s subscription warns: %s", async (sim, type, warns) => {
-  const { danube } = await setUp(sim);
+] as const)("a consumer with keys on a %s subscription warns without ManageTopic: %s", async (sim, type, warns) => {
+  const { cluster, danube } = await setUp(sim);
+  cluster.fault({ rpc: "GetSubscriptionFailurePolicy", ...denied });
   const { send } = await danube.createProducer({
     ...options,
     subscriptions: [{ name: "billing", type }],
