@@ -1,4 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { connectAdmin, deployTopic } from "../../../src/entries/admin.ts";
+import { connect, defineTopic } from "../../../src/entries/main.ts";
 import { broker, consuming, environment, newTopic, subscriptionsOf } from "../../support/cli-broker.ts";
 import { run, start } from "../../support/command.ts";
 import { refusingPort } from "../../support/refusing-port.ts";
@@ -119,4 +121,37 @@ test.each<[string[], string]>([
   const { code, stderr } = await run(["consume", "/default/any", ...args], "", environment());
   expect(code).toBe(2);
   expect(stderr).toContain(text);
+});
+
+describe("consume --subscription without --type", () => {
+  const withoutAdminUrl = { DANUBE_URL: broker.urls[0] as string };
+
+  test.each([
+    ["shared", withoutAdminUrl],
+    ["key-shared", withoutAdminUrl],
+    ["key-shared", environment()],
+    ["failover", withoutAdminUrl],
+    ["exclusive", withoutAdminUrl],
+  ] as const)("joins a %s subscription with its stored type (%#)", async (type, variables) => {
+    const topic = await newTopic();
+    await using danube = connect({ brokers: broker.urls });
+    await using admin = connectAdmin(broker.adminUrl);
+    await deployTopic(danube, admin, defineTopic({ topic, subscriptions: [{ name: "billing", type }] }));
+    await broker.publish(topic, "one");
+    const { stdout, stderr } = await run(["consume", topic, "-s", "billing", "--count", "1"], "", variables);
+    expect([stdout, stderr]).toEqual(["one\n", expect.stringContaining(`as billing (${type});`)]);
+  });
+
+  test("creates a shared subscription", async () => {
+    const { stderr } = await run(["consume", await newTopic(), "-s", "billing", "--for", "10ms"], "", environment());
+    expect(stderr).toContain("as billing (shared);");
+  });
+
+  test("does not displace an exclusive consumer", async () => {
+    const topic = await newTopic();
+    await using danube = connect({ brokers: broker.urls });
+    await danube.subscribe({ topic, subscription: "billing", type: "exclusive" });
+    const { code, stderr } = await run(["consume", topic, "-s", "billing", "--for", "10ms"], "", environment());
+    expect([code, stderr]).toEqual([1, expect.stringContaining("can't be shared")]);
+  });
 });
