@@ -23,7 +23,7 @@ export const jobs: TopicDefinition<Payload, Uint8Array, "workers"> = defineTopic
   subscriptions: [{ name: "workers" }],
 });
 
-/** Only the newest server receives the reports. If it ends, another one takes over. */
+/** Only one server receives the reports. If it ends, a standby takes over. */
 export const progress: TopicDefinition<Payload, Uint8Array, "page"> = defineTopic({
   topic: "/default/agent-progress",
   subscriptions: [{ name: "page", type: "failover" }],
