@@ -2,17 +2,15 @@
 // not report the loaded type, only that of the latest new consumer. The two differ after a visit with another type.
 
 import { getSubscriptionFailurePolicy } from "../../gen/danube_admin/danube_admin_wire.ts";
-import type { Admin } from "../admin/admin.ts";
-import { ownerInvokerOf } from "../admin/owner-invoker.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { callOptionalAdmin } from "../cluster/operations/optional-admin.ts";
 import { awaitOptional, optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { DanubeError } from "../errors.ts";
 import { sleep } from "../lib/timers.ts";
 import { type SubscriptionType, subscriptionTypes, wireTypes } from "../wire/subscription-type.ts";
-import { createCursorCalls, endOf } from "./cursors/cursor-calls.ts";
+import { createCursorCalls, endOf, type OwnerInvoker } from "./cursors/cursor-calls.ts";
 import { isSubscriptionLoaded } from "./loaded-subscription.ts";
-import { type SubscriptionPosition, typeChangeProcedure } from "./type-change.ts";
+import { type PartitionBacklog, typeChangeProcedure } from "./type-change.ts";
 
 /** How long a broker may take to store the type of a subscription that another replica has just loaded. */
 const storeTypeMs = 1_000;
@@ -21,7 +19,8 @@ interface Expectation {
   readonly topic: string;
   readonly subscription: string;
   readonly type: SubscriptionType;
-  readonly admin?: Admin | undefined;
+  /** Calls the owners through the `admin` option. Default: the messaging connection. */
+  readonly admin: OwnerInvoker | undefined;
 }
 
 interface Conflict {
@@ -74,7 +73,7 @@ async function findConflict(
   { subscription, type: expected, admin }: Expectation,
   signal: AbortSignal,
 ): Promise<Conflict | undefined> {
-  const viaAdmin = ownerInvokerOf(admin)?.(topicName);
+  const viaAdmin = admin?.(topicName);
 
   async function readOtherType(): Promise<Conflict | undefined> {
     const request = { topic: topicName, subscription };
@@ -101,8 +100,8 @@ async function findPosition(
   topicName: string,
   { subscription, admin }: Expectation,
   signal: AbortSignal,
-): Promise<SubscriptionPosition> {
-  const calls = createCursorCalls(cluster, topicName, ownerInvokerOf(admin), signal);
+): Promise<PartitionBacklog> {
+  const calls = createCursorCalls(cluster, topicName, admin, signal);
   // The end is read first, so that a concurrent send makes the cursor too low, and never too high.
   const [range, exported] = await Promise.all([calls.range(), calls.exported()]);
   const diagnosis = await calls.diagnose(subscription);

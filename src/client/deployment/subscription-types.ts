@@ -1,3 +1,4 @@
+import { ownerInvokerOf } from "../../admin/owner-invoker.ts";
 import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { describeTypeConflict } from "../../provisioning/loaded-type.ts";
 import { internalsOf } from "../internals.ts";
@@ -15,7 +16,7 @@ export async function compareTypes(
   const names = existing ? brokerTopicNames(topic, existing.partitions) : [];
   const lines = await Promise.all(
     subscriptions.map(({ name: subscription, type = "shared" }) =>
-      describeTypeConflict(cluster, names, { topic, subscription, type, admin }, closing),
+      describeTypeConflict(cluster, names, { topic, subscription, type, admin: ownerInvokerOf(admin) }, closing),
     ),
   );
   return lines.filter((line) => line !== undefined);
