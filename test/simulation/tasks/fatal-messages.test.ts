@@ -20,12 +20,13 @@ interface Worker {
 }
 type Read = (worker: Worker) => Promise<unknown>;
 type Options = Partial<SubscribeOptions>;
+type Setup = BrokerOptions & Pick<Options, "type"> & { partitions?: number };
 
-async function withJobs(sim: Simulation, texts: string[], options: BrokerOptions & { partitions?: number } = {}) {
-  const { partitions, ...brokerOptions } = options;
+async function withJobs(sim: Simulation, texts: string[], options: Setup = {}) {
+  const { partitions, type, ...brokerOptions } = options;
   const fixture = await setUp(sim, brokerOptions);
   const { cluster, danube } = fixture;
-  const { send } = await danube.createProducer({ topic, partitions, subscriptions: [{ name: "workers" }] });
+  const { send } = await danube.createProducer({ topic, partitions, subscriptions: [{ name: "workers", type }] });
   for (const text of texts) {
     await send(text, { key: text });
   }
@@ -112,7 +113,7 @@ scenario.each<[string, Read, Options]>([
   ["a key-shared subscription", runConcurrently, { type: "key-shared" }],
   ["a stream", ({ jobs, work }) => jobs.readable().pipeTo(new WritableStream({ write: work })), {}],
 ])("only the fatal message is dead-lettered, after five crashes in %s", async (sim, _, read, options) => {
-  const { supervise, handled, letters } = await withJobs(sim, ["fatal", "a", "b", "c"]);
+  const { supervise, handled, letters } = await withJobs(sim, ["fatal", "a", "b", "c"], { type: options.type });
   expect(await supervise(read, options)).toBe(5);
   expect([...handled].sort()).toEqual(["a", "b", "c"]);
   const attributes = { "x-failure-reason": expect.stringMatching(reason), "x-delivery-attempt": "5" };
@@ -210,7 +211,7 @@ scenario.each([
 });
 
 scenario.each(["exclusive", "failover"] as const)("takeovers by newer %s replicas do not count", async (sim, type) => {
-  const { start, dead } = await withJobs(sim, ["long"]);
+  const { start, dead } = await withJobs(sim, ["long"], { type });
   let starts = 0;
   let previous: Worker | undefined;
   for (let i = 0; i < 12; i++) {
