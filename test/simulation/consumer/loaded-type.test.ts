@@ -97,6 +97,14 @@ describe("subscribe", () => {
     await expect(subscribe("key-shared")).rejects.toMatchObject(conflict(/billing TIME`/));
   });
 
+  scenario("advises no offset for a name with a slash, whose backlog brokers do not report", async (sim) => {
+    const { subscribe, visit, publish } = await start(sim);
+    const team = { subscription: "team/billing" };
+    await visit("shared", team);
+    await publish(3);
+    await expect(subscribe("key-shared", team)).rejects.toMatchObject(conflict(/billing TIME`/));
+  });
+
   scenario("joins no partition if one has another type, and ignores unselected ones", async (sim) => {
     const { cluster, subscribe, visit } = await start(sim, "key-shared", 3);
     await visit("shared", { partitions: [2] });
@@ -129,6 +137,15 @@ describe("subscribe", () => {
     await admin.subscriptions.seek(topic, subscription, "beginning");
     cluster.fault({ rpc: "Nack", delayMs: 300 });
     await Promise.all([subscribe("key-shared"), subscribe("key-shared")]);
+  });
+
+  scenario("accepts a replica if its type is stored a moment after the subscription is found loaded", async (sim) => {
+    const { cluster, subscribe } = await start(sim);
+    const subscribing = subscribe("key-shared");
+    await sim.sleep(500);
+    // The embedded broker stores types immediately, so a consumer that skips the check stands in for a slow write.
+    cluster.fault({ rpc: "GetSubscriptionFailurePolicy", ...denied, times: 1 });
+    await Promise.all([subscribing, subscribe("key-shared")]);
   });
 
   scenario.each([denied, { code: 14, times: 100 }, { delayMs: 60_000 }])("proceeds after %j", async (sim, fault) => {
@@ -168,13 +185,19 @@ scenario("after a move, a producer loads the listed type instead of a visitor's"
   await subscribe("key-shared");
 });
 
-scenario("NOT_KEY_SHARED gives the procedure that keeps the backlog", async (sim) => {
-  const { cluster, app, danube, send } = await start(sim);
+scenario.each([
+  ["reliable", /keep the backlog, .* billing TIME`/],
+  ["non-reliable", /subscriptions unsubscribe/],
+] as const)("NOT_KEY_SHARED gives the procedure for a %s topic", async (sim, dispatch, procedure) => {
+  const { cluster, app, danube } = await setUp(sim);
+  const options = { topic, subscription, create: { dispatch } };
+  await (await danube.subscribe(options)).close();
   cluster.fault({ rpc: "GetSubscriptionFailurePolicy", ...denied });
-  const billing = await danube.subscribe({ topic, subscription, type: "key-shared", keys: ["eu-*"] });
-  await send("1", { key: "us-1" });
+  const billing = await danube.subscribe({ ...options, type: "key-shared", keys: ["eu-*"] });
+  await cluster.publish(topic, "1", { key: "us-1" });
   await texts(billing, 1);
-  const warning = { code: "NOT_KEY_SHARED", message: expect.stringMatching(/keep the backlog, .* billing TIME`/) };
+  await sim.sleep(100);
+  const warning = { code: "NOT_KEY_SHARED", message: expect.stringMatching(procedure) };
   expect(app.events).toContainEqual(expect.objectContaining(warning));
 });
 
