@@ -10,7 +10,7 @@ import { sleep } from "../lib/timers.ts";
 import { type SubscriptionType, subscriptionTypes, wireTypes } from "../wire/subscription-type.ts";
 import { createCursorCalls, endOf, type OwnerInvoker } from "./cursors/cursor-calls.ts";
 import { isSubscriptionLoaded } from "./loaded-subscription.ts";
-import { type PartitionBacklog, typeChangeProcedure } from "./type-change.ts";
+import { type BacklogStart, typeChangeProcedure } from "./type-change.ts";
 
 /** How long a broker may take to store the type of a subscription that another replica has just loaded. */
 const storeTypeMs = 1_000;
@@ -100,7 +100,7 @@ async function findPosition(
   topicName: string,
   { subscription, admin }: Expectation,
   signal: AbortSignal,
-): Promise<PartitionBacklog> {
+): Promise<BacklogStart> {
   const calls = createCursorCalls(cluster, topicName, admin, signal);
   // The end is read first, so that a concurrent send makes the cursor too low, and never too high.
   const [range, exported] = await Promise.all([calls.range(), calls.exported()]);

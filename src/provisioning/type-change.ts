@@ -10,7 +10,7 @@ import { seekCommand } from "./cursors/cursor-calls.ts";
 const maxSeekBacklog = 512;
 
 /** Where a subscription stands in one topic or partition. */
-export interface PartitionBacklog {
+export interface BacklogStart {
   readonly topicName: string;
   /** The offset of its oldest unacknowledged message. */
   readonly cursor: number;
@@ -25,7 +25,7 @@ export interface PartitionBacklog {
 export function typeChangeProcedure(
   topicName: string,
   subscription: string,
-  positions?: readonly PartitionBacklog[] | "non-reliable",
+  positions?: readonly BacklogStart[] | "non-reliable",
 ): string {
   const list = 'set the same "type" wherever the subscription is listed';
   if (positions === "non-reliable") {
