@@ -6,11 +6,11 @@ import { payload, uniqueTopic } from "./workloads.ts";
 
 /** The subscription that all consumers use. */
 export const subscriptionName = "bench";
+/** Covers a long round trip. A much larger window slows the broker down. */
+export const window = 127;
 
 /** More than a consumer reads per second. */
 const maxRate = 25_000;
-/** The client enlarges the window after it has seen a fast stream for a second. */
-const firstRunSeconds = 1.5;
 
 type Drain = (topic: string, seconds: number) => Promise<Measurement>;
 
@@ -24,7 +24,7 @@ export function drainBacklog(
   drain: Drain,
 ): (seconds: number) => Promise<Measurement> {
   const topic = uniqueTopic();
-  const size = Math.ceil(maxRate * (warmUpMs / 1_000 + Math.max(maxSeconds, firstRunSeconds)));
+  const size = Math.ceil(maxRate * (warmUpMs / 1_000 + maxSeconds));
   let isFilled = false;
 
   async function fill(): Promise<void> {
@@ -51,7 +51,6 @@ export function drainBacklog(
     if (!isFilled) {
       await fill();
       isFilled = true;
-      await run(firstRunSeconds);
     }
     return run(seconds);
   };

@@ -1,5 +1,5 @@
 import { connect, type Danube, type Message, type Subscription } from "../src/entries/main.ts";
-import { drainBacklog, subscriptionName } from "./backlog.ts";
+import { drainBacklog, subscriptionName, window } from "./backlog.ts";
 import type { Connect } from "./checkout.ts";
 import { measure, type Row } from "./row.ts";
 import type { Server } from "./servers.ts";
@@ -63,7 +63,7 @@ export function backlogRow(
   const brokers = link ? server.brokers.map(link.urlOf) : server.brokers;
   const run = drainBacklog(server, { connect: connectClient, partitions, maxSeconds }, async (topic, seconds) => {
     await using danube = connectClient({ brokers });
-    const subscription = await danube.subscribe({ topic, subscription: subscriptionName });
+    const subscription = await danube.subscribe({ topic, subscription: subscriptionName, window });
     return await measure(startConsuming(subscription, readers[reader], connectClient === connect), seconds);
   });
   return { server: server.name, name, inFlight: 0, run };

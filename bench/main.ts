@@ -87,7 +87,7 @@
 //
 // Consumers drain the backlog of a reliable topic through a shared subscription, using the basic loop of each client.
 // It is written concurrently, so a real broker needs TOKIO_WORKER_THREADS=1.
-// The broker's window is 10, and this client enlarges it to 127 during the uncounted round. The plain server has a
+// The broker's window is 10, and this client sets it to 127 with its `window` option. The plain server has a
 // window of 1,000 and sends as fast as messages are acknowledged. If nats-server is installed, that row is compared
 // with nats.js, which reads an in-memory stream and acknowledges each message. Latency is measured with one message in
 // flight. With --against, each checkout consumes the messages of its own producer.

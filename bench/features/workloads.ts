@@ -1,6 +1,7 @@
 import { AckPolicy, jetstream, jetstreamManager, StorageType } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Danube, Message, Producer, Subscription } from "../../src/entries/main.ts";
+import { window } from "../backlog.ts";
 import { traceHandler, traceSends } from "./manual-telemetry.ts";
 import { zodOrder } from "./orders.ts";
 import { jsonCodec, type Program } from "./programs.ts";
@@ -44,7 +45,7 @@ export async function consuming(danube: Danube, program: Program): Promise<Workl
 
 export async function receiving(danube: Danube, program: Program, topic: string): Promise<Workload> {
   const { schema, codec, isTracedByHand } = program;
-  const subscription = await danube.subscribe<unknown>({ topic, subscription: "billing", schema });
+  const subscription = await danube.subscribe<unknown>({ topic, subscription: "billing", schema, window });
   const read = (message: Message<unknown>) => (codec ? codec.decode(message.bytes) : message.payload);
   const handler = isTracedByHand ? traceHandler(topic, read) : read;
   return { run: (limit) => handleAll(subscription, handler, limit) };
