@@ -29,6 +29,7 @@ export const orders: TopicDefinition<unknown, Order, typeof subscription> = defi
   topic,
   schema,
   partitions: 3,
-  subscriptions: [{ name: subscription }],
+  // Orders are independent of each other, so any replica may bill any of them.
+  subscriptions: [{ name: subscription, type: "shared" }],
   create: false,
 });
