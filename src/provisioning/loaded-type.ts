@@ -3,12 +3,11 @@
 
 import { getSubscriptionFailurePolicy } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { callOptionalAdmin } from "../cluster/operations/optional-admin.ts";
-import { awaitOptional, optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
+import { createOptionalInvoker, type OwnerInvoker } from "../cluster/operations/optional-admin.ts";
 import { DanubeError } from "../errors.ts";
 import { sleep } from "../lib/timers.ts";
 import { type SubscriptionType, subscriptionTypes, wireTypes } from "../wire/subscription-type.ts";
-import { createCursorCalls, endOf, type OwnerInvoker } from "./cursors/cursor-calls.ts";
+import { createCursorCalls, endOf } from "./cursors/cursor-calls.ts";
 import { isSubscriptionLoaded } from "./loaded-subscription.ts";
 import { type BacklogStart, typeChangeProcedure } from "./type-change.ts";
 
@@ -73,17 +72,14 @@ async function findConflict(
   { subscription, type: expected, admin }: Expectation,
   signal: AbortSignal,
 ): Promise<Conflict | undefined> {
-  const viaAdmin = admin?.(topicName);
+  const invoke = createOptionalInvoker(cluster, topicName, { admin, signal });
 
   async function readOtherType(): Promise<Conflict | undefined> {
-    const request = { topic: topicName, subscription };
-    const record = await (viaAdmin
-      ? awaitOptional(viaAdmin(getSubscriptionFailurePolicy, request), optionalTimeoutMs(), signal)
-      : callOptionalAdmin(cluster, topicName, getSubscriptionFailurePolicy, request, signal));
-    const type = subscriptionTypes.find((type) => wireTypes[type] === record?.subscriptionType) ?? expected;
+    const record = await invoke(getSubscriptionFailurePolicy, { topic: topicName, subscription });
+    const type = subscriptionTypes.find((type) => wireTypes[type] === record.subscriptionType) ?? expected;
     // Exclusive reads like no type at all, and `ensureSubscription` may create an exclusive subscription as failover.
     const matches = type === expected || type === "exclusive" || (type === "failover" && expected === "exclusive");
-    return matches ? undefined : { topicName, type, isReliable: record?.failurePolicy !== undefined };
+    return matches ? undefined : { topicName, type, isReliable: record.failurePolicy !== undefined };
   }
 
   const owner = await cluster.ownership.owner(topicName, signal);

@@ -8,8 +8,8 @@ import { withoutPartition } from "../names/topic-name.ts";
 
 type Call = Pick<RpcMethod, "name">;
 
-/** An operator may grant the permission, or change the proxy, at any time. */
-const refusalTtlMs = 60_000;
+/** An operator may grant the permission at any time. This expires just before a check that runs once a minute. */
+const refusalTtlMs = 55_000;
 /** An eviction costs one more refused call. */
 const maxRefusals = 4_096;
 

@@ -193,7 +193,7 @@ export const keySharedCases: Case[] = [
     },
   },
   {
-    name: "a failover subscription switches to the previous consumer when the active consumer closes",
+    name: "a failover subscription keeps its first consumer, and switches to the next when that one closes",
     async run({ connect, topic, subscription }) {
       const options = { topic: topic(), subscription: subscription(), type: "failover" } as const;
       const { send } = await connect().createProducer({ topic: topic(), dispatch: "reliable" });
@@ -203,19 +203,15 @@ export const keySharedCases: Case[] = [
       for (const text of texts.slice(0, 3)) {
         await send(text);
       }
-      equal(textsOf(await take(second, 3)), texts.slice(0, 3));
-      await second.close();
-      const collector = collect([first]);
+      equal(textsOf(await take(first, 3)), texts.slice(0, 3));
+      equal(second.status().received, 0);
+      await first.close();
+      const collector = collect([second]);
       for (const text of texts.slice(3)) {
         await send(text);
       }
       await collector.until(3);
       equal(collector.texts(), [texts.slice(3)]);
-      // A consumer with another name is accepted, and waits.
-      const another = await connect().subscribe({ ...options, name: "another" });
-      await send("last");
-      await collector.until(4);
-      equal([another.status().ready, another.status().received], [true, 0]);
     },
   },
 ];

@@ -207,16 +207,20 @@ describe("a blocking policy", () => {
     return fixture;
   }
 
-  scenario.each(types)("is reported by a new %s consumer", async (sim, type) => {
-    const { consume, setPolicy, expectStall, expectCured } = await block(sim, type);
-    await consume({ type });
-    expect(await expectStall(["blocking-policy"], type === "key-shared" ? 240_000 : reportMs)).toContain(fix);
-    await setPolicy({ maxRedeliveryCount: 1_000_000 });
-    await expectCured(20);
-  });
+  scenario.each(["exclusive", "failover", "key-shared"] as const)(
+    "is reported by a new %s consumer",
+    async (sim, type) => {
+      const { consume, setPolicy, expectStall, expectCured } = await block(sim, type);
+      await consume({ type });
+      expect(await expectStall(["blocking-policy"], type === "key-shared" ? 240_000 : reportMs)).toContain(fix);
+      await setPolicy({ maxRedeliveryCount: 1_000_000 });
+      await expectCured(20);
+    },
+  );
 
   scenario.each(types)("is reported by the %s consumer that was frozen", async (sim, type) => {
-    const { app, consume, publish, expectStall } = await start(sim);
+    const { app, consume, publish, setPolicy, expectStall } = await start(sim);
+    await setPolicy({ maxRedeliveryCount: 4 });
     await consume({ type });
     app.pause();
     await publish(3);
@@ -225,9 +229,9 @@ describe("a blocking policy", () => {
     await expectStall(["blocking-policy"]);
   });
 
-  scenario("is reported by replicas once they have missed their turn", async (sim) => {
+  scenario.each([1, 2])("is reported by %i shared consumer(s) once they have missed their turn", async (sim, count) => {
     const { busyReplica, consume, publish, expectHealthy, expectStall } = await block(sim, "shared", 1);
-    await busyReplica();
+    await (count > 1 && busyReplica());
     await consume();
     await expectHealthy(30_000);
     await publish(2, 1);
@@ -270,6 +274,18 @@ describe("no stall is reported", () => {
     await publish(30);
     await consume({ type });
     await expectHealthy();
+  });
+
+  scenario("beside a paused replica whose jobs have been delivered before", async (sim) => {
+    const { busyReplica, consume, create, publish, setPolicy, expectHealthy } = await start(sim);
+    await setPolicy({ maxRedeliveryCount: 2 });
+    await create();
+    await publish(40);
+    await create();
+    await create();
+    await busyReplica();
+    await consume();
+    await expectHealthy(60_000);
   });
 
   scenario.slow("beside a replica that has paused and handed its messages back", async (sim) => {
@@ -405,14 +421,19 @@ describe("the queries", () => {
     expect(cluster.calls("ExplainConsumerStall")).toBe(100);
   });
 
-  scenario.each([false, true])("end at the first refusal (admin: %s)", async (sim, hasAdmin) => {
-    const { cluster, app, admin, hideLog, consume } = await start(sim);
-    await hideLog();
-    await consume(hasAdmin ? { admin } : {});
-    cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
-    await sim.sleep(16_000);
-    const calls = cluster.calls("ExplainConsumerStall");
-    await sim.sleep(400_000);
-    expect([cluster.calls("ExplainConsumerStall"), app.warnings()]).toEqual([calls, []]);
-  });
+  scenario.each([false, true])(
+    "continue after a refusal, and report a stall once they are allowed (admin: %s)",
+    async (sim, hasAdmin) => {
+      const { cluster, app, admin, hideLog, consume, causes } = await start(sim);
+      await hideLog();
+      await consume(hasAdmin ? { admin } : {});
+      const allow = cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
+      await sim.sleep(16_000);
+      const calls = cluster.calls("ExplainConsumerStall");
+      await sim.sleep(250_000);
+      expect([cluster.calls("ExplainConsumerStall"), app.warnings()]).toEqual([5 * calls, []]);
+      allow();
+      await sim.until(() => causes().length > 0, 66_000);
+    },
+  );
 });

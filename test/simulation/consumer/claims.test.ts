@@ -38,12 +38,16 @@ scenario.each([
     cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
   }
   const isManual = fault === "never calls ack()";
-  await consume({ type, ack: isManual ? "manual" : "auto" }, isManual ? () => {} : hang, fault === "hangs" ? 1 : 4);
+  await consume(
+    { type, name: "inbox", ack: isManual ? "manual" : "auto" },
+    isManual ? () => {} : hang,
+    fault === "hangs" ? 1 : 4,
+  );
   for (const text of ["a", "b", "c", "d"]) {
     await send(text);
   }
   await sim.sleep(15_000);
-  const texts = await consume({ type }, () => {});
+  const texts = await consume({ type, name: "inbox" }, () => {});
   await send("e");
   await sim.sleep(5_100);
   expect(texts).toEqual(["a", "b", "c", "d", "e"]);

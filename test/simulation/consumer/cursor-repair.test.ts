@@ -524,3 +524,52 @@ scenario.each([
     expect([seeks(), app.warnings()]).toEqual([0, []]);
   },
 );
+
+describe("failover replicas", () => {
+  scenario.each(["active", "waiting"])("skip nothing if the %s one returns first", async (sim, first) => {
+    const { consume, publish, failOver, expectHandled } = await start(sim, 10);
+    const active = await consume({ type: "failover" });
+    const waiting = await consume({ type: "failover" });
+    await publish("old", 30);
+    const { app } = first === "active" ? waiting : active;
+    await failOver(() => app.pause());
+    await publish("new", 5);
+    await sim.sleep(1_000);
+    app.resume();
+    await expectHandled(texts("new", 5));
+  });
+
+  scenario("skip nothing if one that was demoted before the export returns first", async (sim) => {
+    const { cluster, consume, publish, failOver, expectHandled } = await start(sim, 0);
+    const demoted = await consume({ type: "failover" }, sim.spawn({ rttMs: 40 }));
+    const active = await consume({ type: "failover" }, sim.spawn({ rttMs: 1 }));
+    await publish("exported", 10);
+    await sim.sleep(1_000);
+    await cluster.moveTopic(topic, 2);
+    await sim.sleep(1_000);
+    await publish("old", 30);
+    await sim.sleep(40_000);
+    expect([demoted.orders.status().handled, active.orders.status().handled]).toEqual([10, 30]);
+    await failOver(() => active.app.pause());
+    await publish("new", 5);
+    await sim.sleep(2_500);
+    active.app.resume();
+    await expectHandled(texts("new", 5));
+  });
+
+  scenario("do not repeat the report of a failover when one is promoted much later", async (sim) => {
+    const { consume, publish, failOver } = await start(sim, 10);
+    const replicas = [await consume({ type: "failover" }), await consume({ type: "failover" })];
+    await publish("old", 30);
+    await failOver();
+    await sim.sleep(5_000);
+    await publish("new", 5);
+    await sim.sleep(600_000);
+    const [waiting, active] = replicas.toSorted((a, b) => a.orders.status().handled - b.orders.status().handled);
+    const reports = waiting?.app.warnings().length;
+    await active?.orders.close();
+    await publish("later", 5);
+    await sim.sleep(5_000);
+    expect([waiting?.orders.status().handled, waiting?.app.warnings().length]).toEqual([5, reports]);
+  });
+});

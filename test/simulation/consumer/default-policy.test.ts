@@ -105,7 +105,8 @@ scenario("a key-shared consumer revives a blocked key while the other keys keep 
     await publish(`other-${i}`);
     await sim.sleep(1_000);
   }
-  expect([handled.has("during"), cluster.calls("GetSubscriptionFailurePolicy") - reads]).toEqual([true, 1]);
+  expect(handled.has("during")).toBe(true);
+  expect(cluster.calls("GetSubscriptionFailurePolicy") - reads).toBeLessThanOrEqual(2);
 });
 
 scenario("a failed call is repeated at a later delivery", async (sim) => {

@@ -221,7 +221,8 @@ scenario.each([
   const { startWorker, send, finish, expectNoRepeats } = await startQueue(sim, partitions ? { partitions } : {});
   await Promise.all([startWorker(), startWorker(), startWorker()]);
   await send(...numbered(9).map((job) => `${job} 10`));
-  await finish(9, rounds * 10_000 + 3_000);
+  // A job that is handed back a second time waits for 2 s, and is then delayed by as much.
+  await finish(9, rounds * 10_000 + (partitions < 9 ? 3_000 : 5_000));
   expectNoRepeats();
 });
 
@@ -233,6 +234,38 @@ async function hoardJobs(sim: Simulation, options?: QueueOptions) {
   await queue.send(...numbered(120).map((job) => `${job} 3`));
   return { ...queue, first };
 }
+
+/** Has jobs of 4 s delivered `count` times to replicas that start none, and then starts one worker. */
+async function redeployWithJobs(sim: Simulation, count: number, options?: QueueOptions) {
+  const queue = await startQueue(sim, options);
+  const danube = sim.spawn().connect();
+  await (await danube.subscribe({ topic, subscription })).close();
+  await queue.send(...numbered(9).map((job) => `${job} 4`));
+  for (let i = 0; i < count; i++) {
+    const idle = await danube.subscribe({ topic, subscription });
+    await sim.sleep(100);
+    await idle.close();
+  }
+  return { ...queue, first: await queue.startWorker() };
+}
+
+scenario.each([1, 2, 3])("jobs that %i deploy(s) have delivered before reach a free worker", async (sim, deploys) => {
+  const { first, startWorker, finish, expectNoRepeats } = await redeployWithJobs(sim, deploys);
+  await Promise.all([startWorker(), startWorker()]);
+  await finish(9, 30_000);
+  expect(first.own.length).toBeLessThanOrEqual(6);
+  expectNoRepeats();
+});
+
+scenario.each<[string, number, QueueOptions]>([
+  ["the broker would delay them for longer than they wait", 6, { policy: { maxRedeliveryCount: 1_000 } }],
+  ["they would have no redelivery left", 1, { policy: { maxRedeliveryCount: 2 } }],
+])("redelivered jobs stay if %s", async (sim, _, deploys, options) => {
+  const { first, startWorker, finish } = await redeployWithJobs(sim, deploys, options);
+  await startWorker();
+  await finish(9, 37_000);
+  expect(first.own).toHaveLength(9);
+});
 
 scenario("replicas that join one after another share an enlarged window", async (sim) => {
   const { startWorker, finish, expectNoRepeats } = await hoardJobs(sim);

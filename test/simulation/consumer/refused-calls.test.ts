@@ -1,5 +1,6 @@
-// A refused optional call is not repeated for a minute, and a rejected token is no refusal.
+// A refused optional call is not repeated for almost a minute, and a rejected token is no refusal.
 
+import { Code, ConnectError, type Interceptor } from "@connectrpc/connect";
 import { describe, expect } from "vitest";
 import type { SubscribeOptions } from "../../../src/entries/main.ts";
 import { PermissionDenied, Unauthenticated, Unimplemented } from "../../../src/wire/code.ts";
@@ -24,8 +25,8 @@ async function start(sim: Simulation) {
 
 describe.each([false, true])("with the admin option: %s", (hasAdmin) => {
   scenario.each([
-    [PermissionDenied, 60_000],
-    [Unimplemented, 60_000],
+    [PermissionDenied, 55_000],
+    [Unimplemented, 55_000],
     [Unauthenticated, 0],
   ])("after status %i, the policy is read again in %i ms", async (sim, code, pauseMs) => {
     const { cluster, app, danube, admin, publish } = await start(sim);
@@ -130,12 +131,11 @@ scenario("a standby stops probing once it may query the broker", async (sim) => 
 
 scenario("a standby that may not query the broker uses the admin option", async (sim) => {
   const { cluster, app, admin } = await start(sim);
-  const forbidden = () => Promise.resolve(Promise.reject(new app.modules.ConnectError("denied", PermissionDenied)));
-  const danube = app.connect({
-    interceptors: [
-      (next) => (request) => (request.method.name === "ExplainConsumerStall" ? forbidden() : next(request)),
-    ],
-  });
+  const forbid: Interceptor = (next) => (request) =>
+    request.method.name === "ExplainConsumerStall"
+      ? Promise.reject(new ConnectError("denied", Code.PermissionDenied))
+      : next(request);
+  const danube = app.connect({ interceptors: [forbid] });
   const exclusive = { ...workers, type: "exclusive" } as const;
   const standby = await danube.subscribe({ ...exclusive, admin });
   await sim.spawn().connect().subscribe(exclusive);

@@ -69,10 +69,10 @@ describe.each(types)("a consumer of type %s", (type) => {
       const { cluster, subscribe, texts, sendAll, handled, seek } = await open(sim, type, {
         brokers: event === "restart" ? 1 : 2,
       });
-      void (await subscribe()).run(holdFirst(texts), { concurrency: 2, order: "none" });
+      void (await subscribe()).run(holdFirst(texts), { concurrency: 3, order: "none" });
       await sendAll();
       for (let round = 0; round < 2; round++) {
-        expect(await handled()).toHaveLength(all.length - 1);
+        expect(await handled(10_000)).toHaveLength(all.length - 1);
         const acks = cluster.calls("Ack");
         if (event === "restart") {
           await cluster.kill(0);
@@ -219,7 +219,7 @@ describe("unfinished messages", () => {
   ])("are handled again in order after a seek to %i (job of %i ms)", async (sim, offset, ms) => {
     const { app, handled, seek, signals } = await withSlowJob(sim, ms);
     await seek(offset);
-    expect([await handled(30_000), signals[0]?.aborted, app.warnings()]).toEqual([all.slice(offset), true, []]);
+    expect([await handled(30_000), signals[0]?.aborted, app.warnings()]).toEqual([all.slice(offset), false, []]);
   });
 
   scenario("are given up after a seek past them", async (sim) => {

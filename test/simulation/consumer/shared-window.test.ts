@@ -17,7 +17,10 @@ scenario.each<[string, number, number, Handler<Uint8Array>, string[]]>([
   await cluster.createTopic(topic);
   const apps = Array.from({ length: replicas }, () => sim.spawn());
   for (const app of apps) {
-    void (await app.connect().subscribe(billing)).run(handler, { concurrency: 8, retries: () => 5_000 });
+    void (await app.connect().subscribe({ ...billing, type: "shared" })).run(handler, {
+      concurrency: 8,
+      retries: () => 5_000,
+    });
   }
   for (let i = 0; i < count; i++) {
     await cluster.publish(topic, "order", { key: String(i) });

@@ -18,7 +18,12 @@ describe.each([true, false])("ManageTopic: %s", (hasPermission) => {
     }
     const calls: string[] = [];
     const danube = app.connect({
-      interceptors: [(next) => (request) => (calls.push(request.method.name), next(request))],
+      interceptors: [
+        (next) => (request) => {
+          calls.push(request.method.name);
+          return next(request);
+        },
+      ],
     });
     const standby = await danube.subscribe(billing);
     await sim.sleep(11_000);

@@ -33,13 +33,13 @@ describe.each(["exclusive", "failover"] as const)("the successor of a consumer o
     const { cluster } = await setUp(sim);
     await cluster.createTopic(topic);
     const danube = sim.spawn({ rttMs: 20 }).connect();
-    const old = await danube.subscribe({ ...billing, type, ack: "manual" });
+    const old = await danube.subscribe({ ...billing, type, name: "billing", ack: "manual" });
     const { send } = await danube.createProducer({ topic, order: "none" });
     const sent = numberedTexts(15);
     for (const text of sent) {
       await send(text);
     }
-    return { cluster, old, send, sent, subscribe: () => danube.subscribe({ ...billing, type }) };
+    return { cluster, old, send, sent, subscribe: () => danube.subscribe({ ...billing, type, name: "billing" }) };
   }
 
   scenario("if acknowledgements arrive together with its stream", async (sim) => {

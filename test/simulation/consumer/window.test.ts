@@ -1,3 +1,4 @@
+import type { Interceptor } from "@connectrpc/connect";
 import { expect } from "vitest";
 import type { RunOptions, SubscribeOptions } from "../../../src/entries/main.ts";
 import { PermissionDenied, Unavailable } from "../../../src/wire/code.ts";
@@ -152,29 +153,25 @@ scenario.each([
   expect([Math.max(...lengths), await window()]).toEqual([largest, size]);
 });
 
-scenario.each<[string, SubscribeOptions["type"], number, number, number | undefined]>([
-  ["a fast exclusive consumer", "exclusive", 0, 0, 127],
-  ["a fast key-shared consumer, which never hands back", "key-shared", 0, 5, undefined],
-  ["a fast shared consumer", "shared", 0, 5, 127],
-  ["a shared consumer that could not hand messages back", "shared", 0, 0, undefined],
-  ["a shared consumer whose successor could not", "shared", 0, 2, undefined],
-  ["a consumer whose handler limits the rate", "shared", 15, 5, undefined],
-])("the window of %s at a distance", async (sim, _, type, handlerMs, maxRedeliveryCount, size) => {
-  const { cluster, admin, window } = await setUpTopic(sim);
-  await admin.subscriptions.setFailurePolicy(topic, "workers", { maxRedeliveryCount });
+scenario.each<[SubscribeOptions["type"], number | undefined]>([
+  ["exclusive", undefined],
+  ["shared", undefined],
+  ["shared", 127],
+  ["key-shared", 127],
+])("the window of a fast %s consumer at a distance follows only its option (%s)", async (sim, type, size) => {
+  const { cluster, window } = await setUpTopic(sim);
   await publish(cluster, 1_000);
   const app = sim.spawn({ rttMs: 40 });
-  const jobs = await app.connect().subscribe({ ...workers, type, from: "beginning" });
+  const jobs = await app.connect().subscribe({ ...workers, type, from: "beginning", window: size });
   const startedAt = sim.now();
-  for await (const _ of jobs.messages({ limit: 1_000 })) {
-    await (handlerMs > 0 && app.sleep(handlerMs));
-  }
+  await jobs.run(() => {}, { limit: 1_000 });
   expect([await window(), sim.now() - startedAt < 2_500, app.warnings()]).toEqual([size, size !== undefined, []]);
 });
 
 scenario.each([
   [5, 5],
   [10, 10],
+  [11, 63],
   [15, 15],
   [32, 32],
   [31, 63],
@@ -230,6 +227,20 @@ scenario.each([
   await publish(cluster, 12, new Uint8Array(bytes));
   await sim.sleep(5_000);
   expect(await window()).toBe(size);
+});
+
+scenario("the smallest window for large messages grows again in the next process", async (sim) => {
+  const { cluster, window, setWindow } = await setUpTopic(sim);
+  await setWindow(63);
+  const first = await new Fleet(sim, 3_000).add(1, { concurrency: 40 });
+  await publish(cluster, 15, new Uint8Array(3_000_000));
+  await sim.sleep(10_000);
+  expect(await window()).toBe(11);
+  first.apps[0]?.kill();
+  const next = await new Fleet(sim, 3_000).add(1, { concurrency: 40 });
+  await publish(cluster, 80);
+  await sim.sleep(5_000);
+  expect([await window(), next.peak, next.warnings()]).toEqual([63, 40, []]);
 });
 
 scenario("the window shrinks when the messages grow, and grows again later", async (sim) => {
@@ -298,18 +309,17 @@ scenario.each([
 });
 
 scenario("the admin option makes the calls", async (sim) => {
-  const { cluster, app, danube, admin, window } = await setUpTopic(sim);
-  const sizes: number[] = [];
-  const setWindow: typeof admin.subscriptions.setWindow = (name, subscription, size) => {
-    sizes.push(size);
-    return admin.subscriptions.setWindow(name, subscription, size);
+  const { cluster, app, admin, window } = await setUpTopic(sim);
+  const ownCalls: string[] = [];
+  const record: Interceptor = (next) => (request) => {
+    ownCalls.push(request.method.name);
+    return next(request);
   };
-  const observed = { ...admin, subscriptions: { ...admin.subscriptions, setWindow } };
-  const jobs = await danube.subscribe({ ...workers, admin: observed });
+  const jobs = await app.connect({ interceptors: [record] }).subscribe({ ...workers, admin });
   void jobs.run(() => app.sleep(5_000), { concurrency: 20 });
   await publish(cluster, 40);
   await sim.sleep(2_000);
-  expect([sizes, await window()]).toEqual([[31], 31]);
+  expect([ownCalls.filter((name) => name.endsWith("DispatchConfig")), await window()]).toEqual([[], 31]);
 });
 
 scenario("a failed call is repeated", async (sim) => {

@@ -8,7 +8,10 @@ import type { Simulation } from "../harness/simulation.ts";
 
 const topic = "/default/jobs";
 const deadLetter = "/default/failed";
-const reason = /the process ended 5 times while handling this message/;
+const reason = /the process ended 5 times while handling this message.*cause that lies elsewhere/;
+/** The first two deliveries are not recorded. */
+const fatalCrashes = 2 + 5;
+const suspectCrashes = 2 + 3;
 const forever = () => new Promise<never>(() => {});
 
 interface Worker {
@@ -112,9 +115,9 @@ scenario.each<[string, Read, Options]>([
   ["an exclusive subscription", runConcurrently, { type: "exclusive" }],
   ["a key-shared subscription", runConcurrently, { type: "key-shared" }],
   ["a stream", ({ jobs, work }) => jobs.readable().pipeTo(new WritableStream({ write: work })), {}],
-])("only the fatal message is dead-lettered, after five crashes in %s", async (sim, _, read, options) => {
+])("only the fatal message is dead-lettered, after five recorded crashes in %s", async (sim, _, read, options) => {
   const { supervise, handled, letters } = await withJobs(sim, ["fatal", "a", "b", "c"], { type: options.type });
-  expect(await supervise(read, options)).toBe(5);
+  expect(await supervise(read, options)).toBe(fatalCrashes);
   expect([...handled].sort()).toEqual(["a", "b", "c"]);
   const attributes = { "x-failure-reason": expect.stringMatching(reason), "x-delivery-attempt": "5" };
   expect(letters()).toMatchObject([{ text: "fatal", attributes }]);
@@ -123,13 +126,13 @@ scenario.each<[string, Read, Options]>([
 
 scenario("a message that has waited behind a fatal one has five crashes of its own", async (sim) => {
   const { supervise, dead } = await withJobs(sim, ["fatal 1", "fatal 2"]);
-  expect(await supervise(run)).toBe(10);
+  expect(await supervise(run)).toBe(fatalCrashes + 5);
   expect(dead()).toEqual(["fatal 1", "fatal 2"]);
 });
 
 scenario("a slow job of a partitioned topic is not blamed, because its turns get longer", async (sim) => {
   const { supervise, handled, dead } = await withJobs(sim, ["slow", "fatal"], { partitions: 2 });
-  expect(await supervise(runConcurrently)).toBeLessThan(12);
+  expect(await supervise(runConcurrently)).toBeLessThan(14);
   expect([[...handled], dead()]).toEqual([["slow"], ["fatal"]]);
 });
 
@@ -141,14 +144,14 @@ scenario("suspects of different subscriptions take turns", async (sim) => {
     Promise.all([jobs.run(work), danube.subscribe(other).then(({ run }) => run(work))]),
   );
   // Three shared turns, after 10, 20 and 40 s, precede the one in which the slow job finishes.
-  expect([crashes, [...handled], dead()]).toEqual([8, ["slow"], ["fatal"]]);
+  expect([crashes, [...handled], dead()]).toEqual([10, ["slow"], ["fatal"]]);
 });
 
 scenario("the topic of the failure policy receives a fatal message", async (sim) => {
   const { admin, supervise, dead } = await withJobs(sim, ["fatal"]);
   const policy = { poisonPolicy: "dead-letter", deadLetterTopic: "/default/jobs-dlq" } as const;
   await admin.subscriptions.setFailurePolicy(topic, "workers", policy);
-  expect(await supervise(run, { deadLetter: undefined })).toBe(5);
+  expect(await supervise(run, { deadLetter: undefined })).toBe(fatalCrashes);
   expect(dead(policy.deadLetterTopic)).toEqual(["fatal"]);
 });
 
@@ -159,6 +162,12 @@ scenario.each<[string, Options]>([
   const { cluster, supervise } = await withJobs(sim, ["fatal"]);
   expect(await supervise(run, options, 8)).toBe(8);
   expect(cluster.calls("ReportProgress")).toBe(0);
+});
+
+scenario("deliveries that have ended without a crash are not taken for crashes", async (sim) => {
+  const { interrupt, supervise } = await withJobs(sim, ["fatal"]);
+  await interrupt(2, forever, ({ jobs }) => jobs.close());
+  expect(await supervise(run)).toBe(5);
 });
 
 scenario("the first two deliveries cost no call", async (sim) => {
@@ -176,7 +185,7 @@ scenario.each([
   const { supervise, handled } = await withJobs(sim, ["fatal", "a"]);
   const errors: unknown[] = [];
   const failTwice = (_: Message, error: unknown) => errors.push(error) < 3 && Promise.reject(new Error("down"));
-  expect(await supervise(read, { deadLetter: failTwice })).toBe(5);
+  expect(await supervise(read, { deadLetter: failTwice })).toBe(fatalCrashes);
   expect(errors).toMatchObject(Array(3).fill({ code: "HANDLER_FAILED", message: expect.stringMatching(reason) }));
   expect([...handled]).toEqual(["a"]);
 });
@@ -215,7 +224,10 @@ scenario.each(["exclusive", "failover"] as const)("takeovers by newer %s replica
   let starts = 0;
   let previous: Worker | undefined;
   for (let i = 0; i < 12; i++) {
-    const worker = await start(({ jobs }) => jobs.run(() => forever().finally(void starts++)), { type });
+    const worker = await start(({ jobs }) => jobs.run(() => forever().finally(void starts++)), {
+      type,
+      name: "worker",
+    });
     await sim.sleep(15_000);
     previous?.app.kill();
     previous = worker;
@@ -271,7 +283,7 @@ scenario.each<[string, Read, Options]>([
   ],
 ])("suspects that wait for each other in %s all start after 10 s", async (sim, _, read, options) => {
   const { interrupt, start, handled } = await withJobs(sim, ["a", "b", "c", "d"]);
-  await interrupt(3, hang);
+  await interrupt(suspectCrashes, hang);
   await start(read, options);
   await sim.sleep(9_000);
   expect(handled.size).toBe(1);
@@ -287,7 +299,7 @@ scenario("a run ends without waiting for the turns of its suspects", async (sim)
     .connect()
     .createProducer({ topic: other.topic, subscriptions: [{ name: "workers" }] });
   await send("a");
-  await interrupt(3, async (worker) =>
+  await interrupt(suspectCrashes, async (worker) =>
     Promise.all([hang(worker), (await worker.danube.subscribe(other)).run(forever)]),
   );
   const { danube, work } = await start(run);
@@ -302,7 +314,7 @@ scenario("a run ends without waiting for the turns of its suspects", async (sim)
 
 scenario("a message that waits for its turn stays ahead of the next one with its key", async (sim) => {
   const { send, interrupt, start, handled } = await withJobs(sim, ["a", "b"]);
-  await interrupt(3, hang);
+  await interrupt(suspectCrashes, hang);
   await send("after b", { key: "b" });
   await start(runConcurrently);
   await sim.sleep(1_000);
@@ -314,19 +326,19 @@ scenario("a Worker's request that ends during its turn holds up no later request
   const worker = sim.startWorker();
   const danube = worker.connect({ brokers: cluster.urls });
   let starts = 0;
-  for (let i = 0; i < 6; i++) {
+  for (let i = 0; i <= fatalCrashes; i++) {
     await worker.request(async () => {
       const jobs = await danube.subscribe({ topic, subscription: "workers", deadLetter });
       await jobs.run(() => forever().finally(void starts++));
     }, 5_000);
     await sim.sleep(1_000);
   }
-  expect([starts, dead()]).toEqual([5, ["long"]]);
+  expect([starts, dead()]).toEqual([fatalCrashes, ["long"]]);
 });
 
 scenario("a move of the topic keeps the count, except for the start that it may have ended", async (sim) => {
   const { admin, supervise, dead } = await withJobs(sim, ["fatal"], { brokers: 3 });
-  await supervise(run, {}, 4);
+  await supervise(run, {}, fatalCrashes - 1);
   await admin.topics.unload(topic);
   await sim.sleep(5_000);
   expect([await supervise(run), dead()]).toEqual([2, ["fatal"]]);

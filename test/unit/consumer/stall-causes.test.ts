@@ -65,7 +65,8 @@ test.each<[string, State]>([
 test.each<[State, string[]]>([
   [{ received: 79 }, ["unreadable-log"]],
   [{ both: withoutEnd }, ["unreadable-log"]],
-  [{ both: { ...withoutEnd, open: 1 } }, ["blocking-policy"]],
+  // A paused replica's long job looks the same.
+  [{ both: { ...withoutEnd, open: 1 } }, []],
   [{ received: 79, later: { endBefore: 110, backlog: 33, end: 118 } }, ["unreadable-log"]],
   [{ both: { backlog: 100 }, later: { endBefore: 110, backlog: 113, end: 118 } }, ["unreadable-log"]],
   [{ both: { ...blocked, consumers: 2 } }, ["blocked-dispatcher", "frozen-replica"]],
