@@ -31,6 +31,11 @@ export class SubscriptionAdmin {
     this.#options = options;
   }
 
+  /** Whether the `admin` option is set, which may be allowed the calls that this client is not. */
+  get hasOwnClient(): boolean {
+    return this.#options.admin !== undefined;
+  }
+
   /** Resolves with `undefined` if there is no policy, as on a non-reliable topic. Rejects if the call fails. */
   async readPolicy(topic: string, signal: AbortSignal): Promise<FailurePolicy | undefined> {
     const { failurePolicy } = await this.#call(topic, getSubscriptionFailurePolicy, {}, signal);
