@@ -97,7 +97,11 @@ export class Replica {
     const danube = app.connect(this.#service.cell.event.changesToken ? { ...options, token } : options);
     const subscribe = async (original: SubscribeOptions<unknown>) => {
       const changes = { type: this.#service.cell.type, ...this.#release.subscribe?.(app, this.#service) };
-      const orders = await danube.subscribe({ ...original, ...changes });
+      // A spread would keep the definition, whose entry the cell may contradict.
+      const orders = await danube.subscribe({
+        ...(Object.fromEntries(Object.entries(original)) as typeof original),
+        ...changes,
+      });
       this.#hasSubscribed = true;
       return { ...orders, ...this.#release.wrap?.(orders) };
     };
