@@ -4,6 +4,5 @@ import type { InternalSubscriptions } from "./subscriptions.ts";
 
 /** Returns the means to call the owner of a topic or partition through the `admin` option, if that is set. */
 export function ownerInvokerOf(admin: Admin | undefined): OwnerInvoker | undefined {
-  // An application may pass a wrapper that has only the public methods.
   return (admin?.subscriptions as Partial<InternalSubscriptions> | undefined)?.ownerInvoker;
 }

@@ -1,4 +1,5 @@
 import {
+  describeTopic,
   explainConsumerStall,
   getSubscriptionDispatchConfig,
   getSubscriptionFailurePolicy,
@@ -6,7 +7,7 @@ import {
   setSubscriptionFailurePolicy,
 } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { FailurePolicy } from "../admin/admin.ts";
-import { ampleRedeliveries, isBrokerDefault, toFailurePolicy } from "../admin/failure-policy.ts";
+import { isBrokerDefault, raisedRedeliveries, toFailurePolicy } from "../admin/failure-policy.ts";
 import { ownerInvokerOf } from "../admin/owner-invoker.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { createOptionalInvoker, refusalsOf } from "../cluster/operations/optional-admin.ts";
@@ -48,11 +49,13 @@ export class SubscriptionAdmin {
    */
   async raiseDefaultPolicy(topic: string, signal: AbortSignal): Promise<boolean> {
     try {
-      // Brokers have no conditional write, so only a reading of this moment shows that no other policy is overwritten.
-      const { failurePolicy } = await this.#call(topic, getSubscriptionFailurePolicy, {}, signal);
-      if (failurePolicy && isBrokerDefault(toFailurePolicy(failurePolicy))) {
-        const raised = { ...failurePolicy, maxRedeliveryCount: ampleRedeliveries };
-        await this.#call(topic, setSubscriptionFailurePolicy, { failurePolicy: raised }, signal);
+      // On a topic with an intent, only an operator can have set that policy.
+      const { intent } = await this.#call(topic, describeTopic, { name: topic }, signal);
+      // Brokers have no conditional write, so the policy is read last.
+      const policy = !intent && (await this.#call(topic, getSubscriptionFailurePolicy, {}, signal)).failurePolicy;
+      if (policy && policy.maxRedeliveryCount !== raisedRedeliveries && isBrokerDefault(toFailurePolicy(policy))) {
+        const failurePolicy = { ...policy, maxRedeliveryCount: raisedRedeliveries };
+        await this.#call(topic, setSubscriptionFailurePolicy, { failurePolicy }, signal);
       }
       return true;
     } catch {

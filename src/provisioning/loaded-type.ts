@@ -20,6 +20,8 @@ interface Expectation {
   readonly type: SubscriptionType;
   /** Calls the owners through the `admin` option. Default: the messaging connection. */
   readonly admin: OwnerInvoker | undefined;
+  /** The timeout for reading the type. */
+  readonly timeoutMs?: number;
 }
 
 interface Conflict {
@@ -69,10 +71,10 @@ export async function describeTypeConflict(
 async function findConflict(
   cluster: Cluster,
   topicName: string,
-  { subscription, type: expected, admin }: Expectation,
+  { subscription, type: expected, admin, timeoutMs }: Expectation,
   signal: AbortSignal,
 ): Promise<Conflict | undefined> {
-  const invoke = createOptionalInvoker(cluster, topicName, { admin, signal });
+  const invoke = createOptionalInvoker(cluster, topicName, { admin, timeoutMs, signal });
 
   async function readOtherType(): Promise<Conflict | undefined> {
     const record = await invoke(getSubscriptionFailurePolicy, { topic: topicName, subscription });

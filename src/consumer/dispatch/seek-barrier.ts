@@ -1,7 +1,11 @@
 import { optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
 import { type Epoch, epochOf } from "../../cluster/topics/subscription-epochs.ts";
 import { nextTurn } from "../../lib/event-loop.ts";
+import { now } from "../../lib/time.ts";
 import { waitFor } from "../../lib/timeout.ts";
+
+/** Readers that follow each other more closely are like one that keeps running, which relies on the periodic check. */
+const minIntervalMs = 1_000;
 
 /** The subscription that a barrier belongs to. */
 interface BarrierHost {
@@ -21,6 +25,7 @@ export class SeekBarrier {
   readonly #host: BarrierHost;
   #hasReader = false;
   #wasUnattended = false;
+  #closedAt = Number.NEGATIVE_INFINITY;
   #epoch: Epoch | undefined;
 
   constructor(host: BarrierHost) {
@@ -39,8 +44,10 @@ export class SeekBarrier {
   onReaderStart(onOpened: () => void): void {
     const { topic, subscription } = this.#host.options;
     const epoch = epochOf(topic, subscription);
-    if (!this.isClosed && (this.#wasUnattended || epoch !== (this.#epoch ?? epoch))) {
+    const isDue = this.#wasUnattended && now() - this.#closedAt >= minIntervalMs;
+    if (!this.isClosed && (isDue || epoch !== (this.#epoch ?? epoch))) {
       this.isClosed = true;
+      this.#closedAt = now();
       void waitFor(this.#host.checkForSeek(), optionalTimeoutMs()).then(() => {
         this.isClosed = false;
         onOpened();

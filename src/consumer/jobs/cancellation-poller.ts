@@ -17,6 +17,8 @@ export class CancellationPoller {
   readonly #client: ClientContext;
   /** The watched messages, each mapped to whether the broker reported it as gone in the previous poll. */
   readonly #watched = new Map<Delivery, boolean>();
+  /** The orphaned messages that the broker has delivered again since the seek. */
+  readonly #returned = new WeakSet<Delivery>();
   #isRunning = false;
 
   constructor(client: ClientContext) {
@@ -55,8 +57,10 @@ export class CancellationPoller {
       const batch = remaining.splice(-maxConcurrentCalls);
       const results = await Promise.all(batch.map((delivery) => this.#isGone(delivery).catch(() => false)));
       for (const [i, delivery] of batch.entries()) {
-        if (results[i] && this.#watched.delete(delivery)) {
-          void delivery.source.abandon(delivery);
+        if (results[i] && this.#watched.has(delivery)) {
+          delivery.isOrphaned = false;
+          // If the cause turns out to be a seek, the job continues, and can still be canceled.
+          void delivery.source.abandon(delivery).then(() => delivery.isOrphaned || this.#watched.delete(delivery));
         }
       }
     }
@@ -84,6 +88,13 @@ export class CancellationPoller {
     // A non-reliable topic reports every message as gone, and would lose an abandoned one.
     if (dispatch !== "reliable") {
       return dispatch === "unknown" && wasCanceledLocally(message);
+    }
+    if (delivery.isOrphaned && !this.#returned.has(delivery)) {
+      // The broker does not know a message that a seek has skipped, whether or not its task is canceled.
+      if (response === "extended") {
+        this.#returned.add(delivery);
+      }
+      return wasCanceledLocally(message);
     }
     const wasGone = this.#watched.get(delivery);
     if (wasGone !== undefined) {

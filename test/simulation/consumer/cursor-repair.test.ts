@@ -545,8 +545,7 @@ describe("failover replicas", () => {
     const active = await consume({ type: "failover" }, sim.spawn({ rttMs: 1 }));
     await publish("exported", 10);
     await sim.sleep(1_000);
-    await cluster.moveTopic(topic, 2);
-    await sim.sleep(1_000);
+    await delayed(demoted.app, () => cluster.moveTopic(topic, 2).then(() => sim.sleep(5_000)));
     await publish("old", 30);
     await sim.sleep(40_000);
     expect([demoted.orders.status().handled, active.orders.status().handled]).toEqual([10, 30]);

@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import type { FailurePolicy } from "../../../src/entries/admin.ts";
-import type { SubscribeOptions } from "../../../src/entries/main.ts";
+import type { Intent, SubscribeOptions } from "../../../src/entries/main.ts";
 import { denied, setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
@@ -12,10 +12,10 @@ const encoder = { topic, subscription: "encoder" };
 const types = ["shared", "key-shared", "exclusive", "failover"] as const;
 const freezeMs = 400_000;
 
-async function start(sim: Simulation, options: Partial<SubscribeOptions> = {}) {
+async function start(sim: Simulation, options: Partial<SubscribeOptions> = {}, intent?: Intent) {
   const fixture = await setUp(sim, { faults: "0.23" });
   const { cluster, danube, admin } = fixture;
-  await cluster.createTopic(topic);
+  await cluster.createTopic(topic, { intent });
   const handled = new Set<string>();
 
   async function worker(app = sim.spawn()) {
@@ -46,7 +46,7 @@ scenario("raises only the redeliveries, at a message's fourth delivery", async (
   const original = await policy();
   expect([original?.maxRedeliveryCount, cluster.calls("GetSubscriptionFailurePolicy")]).toEqual([5, 1]);
   await deliver(2);
-  expect(await policy()).toEqual({ ...original, maxRedeliveryCount: 1_000_000 });
+  expect(await policy()).toEqual({ ...original, maxRedeliveryCount: 1_000_001 });
   expect([cluster.calls("SetSubscriptionFailurePolicy"), app.warnings()]).toEqual([1, []]);
 });
 
@@ -66,6 +66,33 @@ scenario.each<Partial<FailurePolicy>>([
   await publish("job");
   await deliver(5);
   expect(await policy()).toEqual(original);
+});
+
+scenario("keeps the same values on a topic with an intent, where an operator has set them", async (sim) => {
+  const { admin, deliver, publish, policy } = await start(sim, {}, "task_queue");
+  await deliver(1);
+  await admin.subscriptions.setFailurePolicy(topic, "encoder", { poisonPolicy: "block" });
+  await publish("job");
+  await deliver(5);
+  expect((await policy())?.maxRedeliveryCount).toBe(5);
+});
+
+scenario.each([
+  ["a consumer", 600_000],
+  ["an operator", 30_000],
+])("after %s has raised it, deployTopic leaves a timeout of %i ms", async (sim, who, ackTimeoutMs) => {
+  const { app, danube, admin, deliver, publish, policy } = await start(sim);
+  await deliver(1);
+  await publish("job");
+  await (who === "a consumer"
+    ? deliver(4)
+    : admin.subscriptions.setFailurePolicy(topic, "encoder", { maxRedeliveryCount: 1_000_000 }));
+  await app.modules.deployTopic(
+    danube,
+    admin,
+    app.modules.defineTopic({ topic, subscriptions: [{ name: "encoder" }] }),
+  );
+  expect(await policy()).toMatchObject({ ackTimeoutMs, maxRedeliveryCount: 1_000_000 });
 });
 
 scenario.each(types)("a %s consumer continues after a pause of several minutes", async (sim, type) => {
@@ -120,15 +147,15 @@ scenario("a failed call is repeated at a later delivery", async (sim) => {
   expect((await policy())?.maxRedeliveryCount).toBe(5);
   await videos.close();
   await deliver(1);
-  expect((await policy())?.maxRedeliveryCount).toBe(1_000_000);
+  expect((await policy())?.maxRedeliveryCount).toBe(1_000_001);
 });
 
 scenario("without ManageTopic, nothing changes, and nothing is reported", async (sim) => {
   const { cluster, app, deliver, publish } = await start(sim);
-  cluster.fault({ rpc: "GetSubscriptionFailurePolicy", ...denied });
+  cluster.fault({ rpc: "DescribeTopic", ...denied });
   await deliver(1);
   await publish("job");
   await deliver(6);
-  const calls = [cluster.calls("GetSubscriptionFailurePolicy"), cluster.calls("SetSubscriptionFailurePolicy")];
+  const calls = [cluster.calls("DescribeTopic"), cluster.calls("SetSubscriptionFailurePolicy")];
   expect([calls, app.warnings()]).toEqual([[1, 0], []]);
 });

@@ -157,6 +157,41 @@ describe.each([true, false])("failover (ManageTopic: %s)", (hasPermission) => {
     expect([second.handled, started.map(({ signal }) => signal.aborted)]).toEqual([["long", "next"], [true]]);
   });
 
+  scenario.each(["move", "restart"])("the active replica keeps its role and its job in a %s", async (sim, event) => {
+    const { cluster, start } = await setUp(sim, {}, { brokers: 2, failoverMs: 30_000 });
+    const { started } = await startDistant(sim);
+    const near = await start({}, 0, 1);
+    await cluster.publish(topic, "long");
+    const owner = ownerOf(cluster, topic);
+    for (let i = 0; i < 2; i++) {
+      await sim.sleep(5_000);
+      if (event === "move") {
+        await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
+      } else {
+        await cluster.kill(owner);
+        await sim.sleep(8_000);
+        await cluster.restart(owner);
+      }
+    }
+    await sim.sleep(10_000);
+    expect([near.handled, near.states(), started.map(({ signal }) => signal.aborted)]).toEqual([
+      [],
+      ["attached"],
+      [false],
+    ]);
+  });
+
+  scenario.each(["reliable", "non-reliable"] as const)(
+    "an idle consumer returns after a move (%s)",
+    async (sim, dispatch) => {
+      const { cluster, start } = await setUp(sim, { dispatch }, { brokers: 2 });
+      const { orders } = await start();
+      await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
+      await sim.sleep(hasPermission || dispatch === "non-reliable" ? 1_000 : 4_000);
+      expect([orders.status().ready, cluster.calls("ReceiveMessages")]).toEqual([true, 2]);
+    },
+  );
+
   scenario.each(["reconnect", "move"])(
     "a replica that is replaced in a %s starts no further message",
     async (sim, event) => {
@@ -165,9 +200,18 @@ describe.each([true, false])("failover (ManageTopic: %s)", (hasPermission) => {
       const near = await start({}, 0, 1);
       const sent = await publish(8, 1);
       await sim.sleep(100);
-      await (event === "move" ? cluster.moveTopic(topic, 1 - ownerOf(cluster, topic)) : app.link.reset());
+      if (event === "move") {
+        app.pause();
+        await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
+        await sim.sleep(5_000);
+        app.resume();
+      } else {
+        app.link.reset();
+      }
       await sim.sleep(10_000);
-      expect([near.handled, started.map(({ text }) => text)]).toEqual([sent, sent.slice(0, 1)]);
+      expect(near.handled).toEqual(sent);
+      // The next job starts before a paused process has noticed the move.
+      expect(started.map(({ text }) => text)).toEqual(sent.slice(0, event === "move" ? 2 : 1));
     },
   );
 

@@ -73,6 +73,19 @@ scenario(
   },
 );
 
+scenario("a silent admin option leaves a key-shared consumer the time to subscribe", async (sim) => {
+  const { cluster, danube, admin } = await start(sim);
+  cluster.fault({ rpc: "GetSubscriptionFailurePolicy", delayMs: 600_000 });
+  const jobs = await danube.subscribe({ ...workers, type: "key-shared", admin, createTimeoutMs: 2_500 });
+  expect(jobs.status().ready).toBe(true);
+});
+
+scenario("rejects a copy of an admin client that has only the public methods", async (sim) => {
+  const { danube, admin } = await start(sim);
+  const subscriptions = { ...admin.subscriptions, ownerInvoker: undefined };
+  await expect(danube.subscribe({ ...workers, admin: { ...admin, subscriptions } })).rejects.toThrow("connectAdmin()");
+});
+
 scenario("a busy replica hands back messages once a proxy allows Nack", async (sim) => {
   const { cluster, app, danube, publish } = await start(sim);
   const allow = cluster.fault({ rpc: "Nack", ...denied });
@@ -131,14 +144,15 @@ scenario("a standby stops probing once it may query the broker", async (sim) => 
 
 scenario("a standby that may not query the broker uses the admin option", async (sim) => {
   const { cluster, app, admin } = await start(sim);
+  let refusals = 0;
   const forbid: Interceptor = (next) => (request) =>
     request.method.name === "ExplainConsumerStall"
-      ? Promise.reject(new ConnectError("denied", Code.PermissionDenied))
+      ? Promise.reject(new ConnectError(`refusal ${++refusals}`, Code.PermissionDenied))
       : next(request);
   const danube = app.connect({ interceptors: [forbid] });
   const exclusive = { ...workers, type: "exclusive" } as const;
   const standby = await danube.subscribe({ ...exclusive, admin });
   await sim.spawn().connect().subscribe(exclusive);
   await sim.sleep(200_000);
-  expect([standby.status().ready, cluster.calls("ReceiveMessages")]).toEqual([false, 2]);
+  expect([standby.status().ready, cluster.calls("ReceiveMessages"), refusals]).toEqual([false, 2, 4]);
 });

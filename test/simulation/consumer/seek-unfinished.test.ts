@@ -165,10 +165,57 @@ scenario("readers that last for less than a round trip still get the messages", 
   const transfers = await app.connect().subscribe(options);
   const handled: string[] = [];
   for (let i = 0; i < 2; i++) {
-    await app.sleep(300);
+    await app.sleep(1_300);
     await transfers.run(({ text }) => void handled.push(text()), { forMs: 10 });
   }
   expect(handled).toEqual(old);
+});
+
+scenario("frequent readers wait for at most one health check per second", async (sim) => {
+  const { options } = await start(sim, "shared", 100);
+  const app = sim.spawn({ rttMs: 40 });
+  const transfers = await app.connect().subscribe(options);
+  const startedAt = sim.now();
+  for (let i = 0; i < 100; i++) {
+    await app.sleep(2);
+    await transfers.run(() => {}, { limit: 1 });
+  }
+  expect(sim.now() - startedAt).toBeLessThan(700);
+});
+
+scenario.each([
+  ["beginning", "another process", true],
+  ["beginning", "no process", false],
+  ["next", "its own process", true],
+  ["next", "no process", false],
+] as const)("after a seek to the %s, a task that %s cancels is aborted: %s", async (sim, to, canceler, isAborted) => {
+  const { app, danube, options, seek } = await start(sim, "shared", 0);
+  const signals: AbortSignal[] = [];
+  void (await danube.subscribe(options)).run((_, { signal }) => signals.push(signal) && app.sleep(60_000, signal));
+  await (await danube.createProducer({ topic })).send("job", { task: "export" });
+  await sim.sleep(3_000);
+  await seek(to);
+  await sim.sleep(8_000);
+  const client = canceler === "another process" ? sim.spawn().connect() : danube;
+  await (canceler !== "no process" && client.cancel({ topics: [topic], task: "export" }));
+  await sim.sleep(5_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([isAborted]);
+});
+
+scenario("a paused replica finishes its job, and its checkpoints succeed", async (sim) => {
+  const { app, danube, admin, options, seek } = await start(sim);
+  const outcomes: string[] = [];
+  void (await danube.subscribe(options)).run(async (_, { signal, checkpoint }) => {
+    await app.sleep(40_000, signal);
+    await checkpoint("done");
+    outcomes.push(signal.aborted ? "aborted" : "finished");
+  });
+  void (await sim.spawn().connect().subscribe(options)).run(() => {});
+  await sim.sleep(30_000);
+  expect(await admin.subscriptions.explain(topic, "workers")).toMatchObject([{ consumers: 1, open: 1 }]);
+  await seek();
+  await sim.sleep(20_000);
+  expect(outcomes).toEqual(["finished"]);
 });
 
 scenario("a broker that does not respond delays a reader by at most 3 s", async (sim) => {
