@@ -18,7 +18,7 @@ import { rejectTopicOption } from "./common.ts";
  * running, but no longer counts towards `concurrency`, and its failure causes no retry or dead letter.
  */
 export type DanubeHandlerOptions = Partial<Omit<SubscribeOptions<unknown>, "topic" | "create" | "replies">> &
-  Pick<RunOptions, "concurrency" | "order" | "retries" | "handlerTimeoutMs"> & {
+  Pick<RunOptions, "concurrency" | "order" | "retries" | "blockingRetries" | "handlerTimeoutMs"> & {
     /**
      * The settings used to create a missing topic. Without `dispatch` or `intent`, the topic has the dispatch that the
      * server's `consumer` option specifies, or else is reliable.
@@ -52,7 +52,7 @@ export function mergeHandlerOptions(route: string, first: MessageHandler): Danub
  * up the messages of the others.
  */
 export function checkRunOptions(route: string, options: DanubeHandlerOptions): void {
-  const { concurrency, order, retries, handlerTimeoutMs } = options;
+  const { concurrency, order, retries, blockingRetries, handlerTimeoutMs } = options;
   const isAtLeast = (min: number, value: unknown) => Number.isSafeInteger(value) && (value as number) >= min;
 
   function check(name: keyof DanubeHandlerOptions, isValid: boolean, expected: string): void {
@@ -66,6 +66,7 @@ export function checkRunOptions(route: string, options: DanubeHandlerOptions): v
   check("concurrency", isAtLeast(1, concurrency), "an integer of at least 1");
   check("order", order === "key" || order === "partition" || order === "none", '"key", "partition" or "none"');
   check("retries", typeof retries === "function" || isAtLeast(0, retries), "a function or an integer of at least 0");
+  check("blockingRetries", blockingRetries === undefined || typeof blockingRetries === "boolean", "a boolean");
   check("handlerTimeoutMs", isAtLeast(1, handlerTimeoutMs), "an integer of at least 1");
 }
 

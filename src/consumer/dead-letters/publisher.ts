@@ -17,6 +17,10 @@ export interface DeadLetterPublisher<T> {
   hasDestination(source: DeliverySource): boolean;
   /** Like `hasDestination`, but first reads the failure policy if it matters. Never rejects. */
   findDestination(source: DeliverySource): Promise<boolean>;
+  /** Whether the policy may name a destination after all: it could not be read, or its topic has rejected this client. */
+  isInDoubt(source: DeliverySource): boolean;
+  /** Lets the next dead letter try a topic that has rejected this client. */
+  forgetRejections(): void;
   /** Dead-letters a message that has a destination. Throws or rejects on failure. */
   publish(message: Message<T>, delivery: Delivery, error: unknown, signal: AbortSignal): unknown;
   close(): Promise<unknown>;
@@ -72,6 +76,15 @@ export class DeadLetters<T> implements DeadLetterPublisher<T> {
     return this.hasDestination(source);
   }
 
+  isInDoubt(source: DeliverySource): boolean {
+    const name = brokerTopicName(source.topic, source.partition);
+    return this.#followsPolicy(source) && (this.#policies.isUnknown(name) || this.#namedTopic(source) !== undefined);
+  }
+
+  forgetRejections(): void {
+    this.#rejectedAt = undefined;
+  }
+
   publish(message: Message<T>, delivery: Delivery, error: unknown, signal: AbortSignal): unknown {
     const { deadLetter } = this.#options;
     if (typeof deadLetter === "function") {
@@ -108,16 +121,15 @@ export class DeadLetters<T> implements DeadLetterPublisher<T> {
   }
 
   #topicOfPolicy(source: DeliverySource): string | undefined {
-    if (!this.#followsPolicy(source)) {
-      return undefined;
-    }
-    const name = brokerTopicName(source.topic, source.partition);
-    const policy = this.#policies.latest(name);
-    // An operator may have replaced the intent's policy.
-    const topic = policy
-      ? deadLetterTopicOfPolicy(policy, source.topic)
-      : deadLetterTopicOfIntent(this.#options.intent, name);
+    const topic = this.#followsPolicy(source) ? this.#namedTopic(source) : undefined;
     const rejectedAt = topic === undefined ? undefined : this.#rejectedAt?.get(topic);
     return rejectedAt !== undefined && now() - rejectedAt < rejectionMs ? undefined : topic;
+  }
+
+  #namedTopic({ topic, partition }: DeliverySource): string | undefined {
+    const name = brokerTopicName(topic, partition);
+    const policy = this.#policies.latest(name);
+    // An operator may have replaced the intent's policy.
+    return policy ? deadLetterTopicOfPolicy(policy, topic) : deadLetterTopicOfIntent(this.#options.intent, name);
   }
 }

@@ -4,8 +4,8 @@ import { writeTurnsOf } from "../../cluster/topics/write-turns.ts";
 import { closedError, isDanubeError } from "../../errors.ts";
 import type { EventLog } from "../../events.ts";
 import { LazyAbortController } from "../../lib/abort.ts";
+import { briefFailureText } from "../../lib/failure-text.ts";
 import { delay } from "../../lib/timers.ts";
-import { briefErrorText } from "../../lib/user-callbacks.ts";
 import type { Producers } from "../../producer/create-producer.ts";
 import type { ProducerOptions } from "../../producer/options.ts";
 import { defaultRoute } from "../../producer/routing.ts";
@@ -117,7 +117,7 @@ export function createTopicPublisher(
       await producers.use(`${message.schemaId} ${message.schemaVersion}`, create, signal, (producer) =>
         sendInTurn(producer, message, attributes, signal),
       );
-      latestReason = briefErrorText(error);
+      latestReason = briefFailureText(error);
       cancelReportTimer ??= delay(reportCount, reportIntervalMs);
       if (++total === 1) {
         const problem = `message ${publicId(delivery)} failed (${latestReason}) and was dead-lettered to ${topic}`;

@@ -91,6 +91,14 @@ export class Membership {
     this.#released.push(consumer);
   }
 
+  /** Removes the consumer of a stream that is about to end, so that a standby takes over at once. */
+  vacate(stream: ConsumerStream): void {
+    if (this.#mayRemove(stream)) {
+      const remove = (limit: AbortSignal) => this.withLock(limit, () => this.#remove(stream, limit));
+      withTimeLimit(closeTimeoutMs, remove).catch(() => {});
+    }
+  }
+
   /** Ends the session's stream, and removes its consumer unless another replica may be using it. Never rejects. */
   async leave(): Promise<void> {
     const { stream } = this.#session;
