@@ -13,7 +13,7 @@ const commands: CommandGroup["commands"] = {
     load: () => import("./consume.ts").then((module) => module.consume),
   },
   "dead-letters": {
-    summary: "replay the messages that consumers failed to handle",
+    summary: "list, replay or discard the messages that consumers failed to handle",
     load: () => import("./dead-letters.ts").then((module) => module.deadLetters),
   },
   bench: {

@@ -13,7 +13,7 @@ export function formatTable(
   width: number = screenWidth(),
 ): string {
   const cells = [headings, ...rows].map((row) => row.map(toSingleLine));
-  const widths = headings.map((_, i) => Math.max(...cells.map((row) => row[i]?.length ?? 0)));
+  const widths = headings.map((_, i) => cells.reduce((widest, row) => Math.max(widest, row[i]?.length ?? 0), 0));
   while (widths.reduce((sum, columnWidth) => sum + 2 + columnWidth) > width && Math.max(...widths) > minWidth) {
     widths[widths.lastIndexOf(Math.max(...widths))] = Math.max(...widths) - 1;
   }

@@ -1,27 +1,14 @@
 import { parseTopic } from "../cluster/names/topic-name.ts";
-import { deadLetterSubscription } from "../consumer/dead-letters/letter-topic.ts";
 import type { Message } from "../consumer/message.ts";
-import { DanubeError } from "../errors.ts";
-import { onAbort } from "../lib/abort.ts";
+import type { DanubeError } from "../errors.ts";
 import { checkArguments } from "../lib/arguments.ts";
 import { checkBoolean, checkFunction, checkIfDefined, checkOptions, checkSignal } from "../lib/check.ts";
-import { detailsOf, withDetails } from "../lib/error-details.ts";
-import { hashModulo } from "../lib/hash.ts";
-import { randomUuid } from "../lib/random-uuid.ts";
-import { delay } from "../lib/timers.ts";
-import { callDetached } from "../lib/user-callbacks.ts";
-import {
-  createRepublisher,
-  noDeadLettersError,
-  type OriginalMessage,
-  type ReplayConnection,
-} from "../replay/republisher.ts";
-import { isBrokerDeadLetter } from "../wire/broker-copies.ts";
-import { filterAttributesFor } from "../wire/control-attributes.ts";
-import { recipientAttribute } from "../wire/replay-recipient.ts";
+import { noDeadLettersError } from "../replay/republisher.ts";
 import { checkDeadLetterSubscription } from "./check-dead-letter-subscription.ts";
 import type { Danube } from "./danube.ts";
-import { createReplayConnection } from "./replay-connection.ts";
+import { readLetters } from "./replay-reader.ts";
+import { createReplayRun } from "./replay-run.ts";
+import { findLetterTopics } from "./replay-topics.ts";
 
 /** Options for {@link replayDeadLetters}. */
 export interface ReplayDeadLettersOptions {
@@ -61,13 +48,8 @@ export interface ReplayDeadLettersResult {
   isFinished: boolean;
 }
 
-/** The replay ends when it has found nothing to replay for this long. */
-const idleMs = 5_000;
 /** Ends a replay even if new dead letters keep coming, because brokers redeliver a waiting one every 30 s, six times. */
 const timeLimitMs = 60_000;
-/** Lists the latest runs that have sent a message, so that overlapping runs do not keep replaying each other's failures. */
-const runsAttribute = "replay-run";
-const maxRuns = 10;
 
 /**
  * Republishes the messages in the `dead-letters` subscription of a dead-letter topic, with their original payload, key,
@@ -76,6 +58,8 @@ const maxRuns = 10;
  *
  * It also replays the dead letters that brokers write under a failure policy. Those keep their key only if the client
  * has `ManageTopic` and `ReadPayload` on the original topic.
+ *
+ * For a partitioned topic with an intent, a name such as `/default/jobs-dlq` covers every `/default/jobs-part-N-dlq`.
  *
  * Resolves when there has been nothing to replay for 5 s, or after one minute. Requires `Lookup`, `Produce` and
  * `Consume` on the dead-letter topic and the original topics.
@@ -112,113 +96,38 @@ export async function replayDeadLetters(
   checkIfDefined(checkFunction, { onLetter });
   checkIfDefined(checkSignal, { signal });
 
-  const connection = createReplayConnection(danube);
-  const republish = createRepublisher(connection, { allSubscriptions, consumersRunning, keepIds: true });
-  const run = randomUuid();
-  const fingerprints = new Set<string>();
-  const keptIds = new Set<string>();
-  /** The refusals that need `consumersRunning`, one for each subscription. */
-  const nonReliable = new Map<string, DanubeError>();
-  const finishedPartitions = new Set<number | undefined>();
+  const run = createReplayRun(danube, { allSubscriptions, consumersRunning, onLetter });
   let hasFailedAgain = false;
-  let hasRemoved = false;
-  const report: NonNullable<typeof onLetter> = (...args) => callDetached(() => onLetter?.(...args), "onLetter failed");
 
-  async function replay(letter: Message, original: OriginalMessage, runs: readonly string[]): Promise<void> {
-    const fingerprint = fingerprintOf(letter, original, allSubscriptions);
-    if (fingerprints.has(fingerprint)) {
-      return;
+  /** Resolves with whether the topic has run out of dead letters. */
+  async function replayTopic(topic: string): Promise<boolean> {
+    if (!skipTopicCheck) {
+      await checkDeadLetterSubscription(danube, topic, signal);
     }
-    const attributes = { ...original.attributes, [runsAttribute]: [...runs, run].slice(-maxRuns).join(" ") };
-    const refusal = await republish({ ...original, attributes });
-    if (!refusal) {
-      fingerprints.add(fingerprint);
-      return report(letter, "replayed");
-    }
-    keptIds.add(await requeue(connection, letter, attributes));
-    if (refusal.code === "DISPATCH_MISMATCH") {
-      nonReliable.set(`${original.topic} ${original.subscription}`, refusal);
-    }
-    report(letter, "kept", refusal);
-  }
-
-  if (!skipTopicCheck) {
-    await checkDeadLetterSubscription(danube, topic, signal);
-  }
-  // Brokers write their dead letters without creating the subscription.
-  const letters = await danube.subscribe({ topic, subscription: deadLetterSubscription, from: "beginning", signal });
-  const stop = new AbortController();
-  const stopListening = onAbort(signal, () => stop.abort());
-  const waitForIdle = () => delay(() => stop.abort(), idleMs);
-  let cancelIdle = waitForIdle();
-  try {
-    for await (const letter of letters.messages({ signal: stop.signal, forMs: timeLimitMs })) {
-      const { id, partition, key, bytes, deadLetter } = letter;
-      const runs = deadLetter?.attributes[runsAttribute]?.split(" ") ?? [];
-      if (runs.includes(run) || finishedPartitions.has(partition)) {
-        // A dead letter that has come back stays for the next run. So do newer ones, whose acknowledgement would wait.
-        hasFailedAgain ||= runs.includes(run) && !keptIds.has(id);
-        finishedPartitions.add(partition);
-        letter.nack({ delayMs: timeLimitMs });
-      } else if (deadLetter) {
-        cancelIdle();
-        await replay(
-          letter,
-          { ...deadLetter, key, bytes, isBrokerWritten: isBrokerDeadLetter(letter.attributes) },
-          runs,
-        );
-        cancelIdle = waitForIdle();
-      } else {
-        hasRemoved = true;
-        report(letter, "removed");
+    const finishedPartitions = new Set<number | undefined>();
+    // A dead letter that has come back stays for the next run. So do newer ones, whose acknowledgement would wait.
+    function stays(letter: Message): boolean {
+      if (run.hasSent(letter)) {
+        hasFailedAgain ||= !run.hasKept(letter);
+        finishedPartitions.add(letter.partition);
       }
+      return finishedPartitions.has(letter.partition);
     }
-    const isFinished = stop.signal.aborted && !signal?.aborted;
-    const result = { replayed: fingerprints.size, kept: keptIds.size, hasFailedAgain, isFinished };
-    if (nonReliable.size > 0) {
-      throw combineRefusals([...nonReliable.values()], result);
-    }
-    if (hasRemoved && result.replayed + result.kept === 0 && !signal?.aborted) {
-      throw noDeadLettersError(topic);
-    }
-    return result;
-  } finally {
-    cancelIdle();
-    stopListening?.();
-    await Promise.all([letters.close(), connection.close()]);
+    return readLetters(danube, { topic, signal, forMs: timeLimitMs, stays, take: run.replay });
   }
-}
 
-/**
- * Appends a copy of a dead letter to its own topic, and resolves with the copy's ID. One that stayed in place would
- * block those behind it, and after six replays its subscription.
- */
-async function requeue(connection: ReplayConnection, letter: Message, added: Record<string, string>): Promise<string> {
-  const { topic, partition, key, bytes, deadLetter } = letter;
-  const id = randomUuid();
-  const attributes = {
-    ...filterAttributesFor("deadLetter", letter.attributes),
-    ...added,
-    // Subscriptions that log the dead letters have already seen this one.
-    ...recipientAttribute(topic, id, deadLetterSubscription),
-  };
-  await connection.send({ topic, partition, id, key, bytes, attributes, schema: deadLetter?.schema });
-  return id;
-}
-
-/** Lists every subscription, because `consumersRunning` vouches for them all. */
-function combineRefusals(refusals: DanubeError[], { replayed, kept }: ReplayDeadLettersResult): Error {
-  const progress = `replayed ${replayed} and kept ${kept} dead letters`;
-  const message = [...refusals.map((refusal) => refusal.message), progress].join("; ");
-  return withDetails(new DanubeError("DISPATCH_MISMATCH", message), detailsOf(refusals[0]));
-}
-
-/** Equal for dead letters whose replays would be identical. An ID is not enough, because a correction can reuse it. */
-function fingerprintOf(letter: Message, original: OriginalMessage, allSubscriptions: boolean): string {
-  const { topic, partition, offset, subscription, key, bytes, schema, attributes } = original;
-  const id = original.id ?? (original.isBrokerWritten ? [partition, offset] : letter.id);
-  const recipient = allSubscriptions ? undefined : subscription;
-  // The hash only has to tell apart payloads that agree in everything else.
-  const payload = hashModulo(bytes, Number.MAX_SAFE_INTEGER);
-  return JSON.stringify([topic, recipient, id, schema, key, Object.entries(attributes).sort(), payload]);
+  const topics = await findLetterTopics(danube, topic, signal);
+  // Every topic must have ended before the producers close.
+  const outcomes = await Promise.allSettled(topics.map(({ topic }) => replayTopic(topic)));
+  await run.close();
+  const failure = outcomes.find((outcome) => outcome.status === "rejected");
+  if (failure) {
+    throw failure.reason;
+  }
+  const { replayed, kept, removed } = run.finish();
+  if (removed > 0 && replayed + kept === 0 && !signal?.aborted) {
+    throw noDeadLettersError(topic);
+  }
+  const isFinished = outcomes.every((outcome) => outcome.status === "fulfilled" && outcome.value);
+  return { replayed, kept, hasFailedAgain, isFinished };
 }

@@ -2,6 +2,7 @@ import { attribute, deadLetterAttribute, originalAttributes } from "./attributes
 import { checkpointAttributes, checkpointOwner, ownerName } from "./checkpoint-owner.ts";
 import { filterAttributesFor } from "./control-attributes.ts";
 import { takeCrashRecord } from "./crash-record.ts";
+import { copyAttribute } from "./replay-copy.ts";
 
 /**
  * Returns the attributes with which a dead letter is republished. Its checkpoint belongs to the subscription that
@@ -12,6 +13,7 @@ export function replayAttributes(deadLetter: Readonly<Record<string, string>>): 
   const { [deadLetterAttribute.topic]: topic, [deadLetterAttribute.subscription]: subscription } = deadLetter;
   // A broker copies the crash record into its dead letters.
   takeCrashRecord(attributes);
+  delete attributes[copyAttribute];
   const checkpoint = attributes[attribute.checkpoint];
   if (checkpoint === undefined || topic === undefined || subscription === undefined) {
     return attributes;

@@ -22,9 +22,18 @@ export function hasIntentSuffix(topic: string): boolean {
   return topic.endsWith(intentSuffix);
 }
 
+/** Returns the topic or partition whose intent would give it the dead-letter topic `topic`. */
+export function intentSourceOf(topic: string): string | undefined {
+  return hasIntentSuffix(topic) ? canonicalTopic(topic.slice(0, -intentSuffix.length)) : undefined;
+}
+
+export function withIntentSuffix(name: string): string {
+  return `${name}${intentSuffix}`;
+}
+
 /** Returns the dead-letter topic that an intent gives the subscriptions of the topic or partition `name`. */
 export function deadLetterTopicOfIntent(intent: Intent | undefined, name: string): string | undefined {
-  return intent === "event_stream" || intent === "task_queue" ? `${name}${intentSuffix}` : undefined;
+  return intent === "event_stream" || intent === "task_queue" ? withIntentSuffix(name) : undefined;
 }
 
 /** Brokers store any name, including an invalid one, a partition, and `topic` itself. None of those counts. */
