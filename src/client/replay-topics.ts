@@ -48,8 +48,7 @@ export function findLetterTopics(danube: Danube, topic: string, signal?: AbortSi
     const ofPartitions = await findOfPartitions().catch(unlessDenied);
     const found = [...(own ?? []), ...(ofPartitions ?? [])];
     if (found.length === 0 && (denial || !ofPartitions)) {
-      const hint =
-        "it is created with the first dead letter, so either no message has failed yet, or the name is wrong";
+      const hint = "either the name is wrong, or no message has been dead-lettered to it yet";
       throw denial ?? new DanubeError("TOPIC_NOT_FOUND", `topic ${topic} not found; ${hint}`);
     }
     return found;

@@ -27,7 +27,7 @@ export interface Selection {
 /** Removes the chosen dead letters and their copies from the subscription. Checks the IDs before it changes anything. */
 export async function takeLetters(danube: Danube, admin: Admin, selection: Selection): Promise<void> {
   const { topic, ids, signal, take, keep } = selection;
-  const backlogs = await readBacklogs(danube, admin, topic);
+  const backlogs = await readBacklogs(danube, admin, topic, signal);
   checkIds(topic, backlogs, ids ?? []);
   const chosenIds = ids && new Set(ids);
   const isChosen = ({ id }: WaitingLetter): boolean => chosenIds?.has(id) ?? true;
@@ -90,7 +90,7 @@ function checkIds(topic: string, backlogs: readonly Backlog[], ids: readonly str
 }
 
 function notReachedError(name: string): DanubeError {
-  const problem = `the broker has not delivered every dead letter of ${name} up to the chosen ones`;
+  const problem = `some dead letters of ${name} were not delivered or not acknowledged`;
   const fix = `stop other consumers of its subscription "${deadLetterSubscription}", list the dead letters, and try again`;
   return new DanubeError("UNAVAILABLE", `${problem}; ${fix}`);
 }

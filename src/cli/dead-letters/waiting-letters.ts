@@ -35,8 +35,13 @@ export interface Backlog {
 }
 
 /** Reads the dead letters of every topic and partition that `topic` covers. */
-export async function readBacklogs(danube: Danube, admin: Admin, topic: string): Promise<Backlog[]> {
-  const topics = await findLetterTopics(danube, topic);
+export async function readBacklogs(
+  danube: Danube,
+  admin: Admin,
+  topic: string,
+  signal?: AbortSignal,
+): Promise<Backlog[]> {
+  const topics = await findLetterTopics(danube, topic, signal);
   const names = topics.flatMap(({ topic, partitions }) => brokerTopicNames(topic, partitions));
   return Promise.all(names.map(async (name) => ({ name, letters: await readBacklog(admin, name) })));
 }
