@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { json } from "../../src/entries/main.ts";
+import { firstPositionOf } from "../../src/wire/replay-copy.ts";
 import { createFixture } from "../support/fixture.ts";
 import { restore, restoreSchemas, type StoredMessage, type StoredTopic, stored, take } from "../support/stored.ts";
 
@@ -116,6 +117,15 @@ test("a message with x-danube-js-replay-for is handled only by the subscription 
   await restore(broker, ...messages);
   expect((await take(render, 1)).map(({ json }) => json())).toEqual([{ id: 1 }]);
   await broker.acknowledged(topic, "index");
+});
+
+test("a copy with x-danube-js-copy-of has the position and time of its dead letter", async () => {
+  const { messages } = stored<{ messages: StoredMessage[] }>("dead-letters/copy-of.json");
+  const { broker, danube } = await createFixture();
+  const kept = await danube.subscribe({ topic: "/default/kept", subscription: "dead-letters", create });
+  await restore(broker, ...messages);
+  const first = { offset: 0, time: Number(messages[0]?.publishTime) };
+  expect((await take(kept, 2)).map(firstPositionOf)).toEqual([first, first]);
 });
 
 test("retains new dead letters in the subscription with the stored name", async () => {

@@ -10,7 +10,7 @@ import { registerHooks } from "node:module";
 import { dirname, resolve } from "node:path";
 import process from "node:process";
 import { promisify } from "node:util";
-import { cacheIn, connect, json, type Message, type StandardSchema } from "@danube-messaging/client";
+import { cacheIn, connect, json, type Message, replayDeadLetters, type StandardSchema } from "@danube-messaging/client";
 import { connectAdmin } from "@danube-messaging/client/admin";
 import { avro } from "@danube-messaging/client/avro";
 import { startBroker } from "@danube-messaging/client/testing";
@@ -89,6 +89,12 @@ async function writeDeadLetters(): Promise<void> {
     schemas: await versionsOf("documents"),
     messages: messagesOf(topic).slice(1),
   });
+
+  // A replay appends a copy of a dead letter whose subscription is missing.
+  const kept = await danube.createProducer({ topic: "/default/kept", subscriptions: [{ name: "dead-letters" }] });
+  await kept.send("order", { attributes: { "x-original-topic": topic, "x-original-subscription": "gone" } });
+  await replayDeadLetters(danube, "/default/kept");
+  saveJson("dead-letters/copy-of.json", { messages: messagesOf("/default/kept") });
 }
 
 async function writeDeduplication(): Promise<void> {

@@ -281,7 +281,9 @@ test(
     const { letters, ids, danube, broker } = await setUp(`${topic}-dlq`);
     const { send } = await danube.createProducer({ topic: `${topic}-dlq`, subscriptions });
     await send("a", { attributes: letterOf("a") });
-    broker.fault({ rpc: "TopicPartitions", topic, ...denied, times: 100 });
+    // The second lookup is that of the queue.
+    broker.fault({ rpc: "TopicPartitions", delayMs: 1 });
+    broker.fault({ rpc: "TopicPartitions", ...denied });
     expect(await ids()).toEqual(["a"]);
     broker.fault({ rpc: "TopicPartitions", ...denied, times: 100 });
     expect(await letters("list")).toMatchObject({ code: 1, stderr: expect.stringContaining("PERMISSION_DENIED") });
