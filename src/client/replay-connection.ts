@@ -26,7 +26,9 @@ export function createReplayConnection(danube: Danube): ReplayConnection & { clo
 
   const producerFor = memoize(async (topic: string, schemaId: bigint | undefined, version: number | undefined) => {
     const schema = createPassThroughCodec(schemaId, version);
-    const producer = await danube.createProducer({ topic, create: false, route: () => currentPartition, schema });
+    // Every message has a `deduplicationId`. In the copy of a broker's dead letter, a generated ID would pass for the original's.
+    const options = { topic, create: false, deduplicate: false, route: () => currentPartition, schema };
+    const producer = await danube.createProducer(options);
     producers.push(producer);
     return producer;
   });

@@ -6,14 +6,14 @@ import { print, printError } from "../output.ts";
 import { toSingleLine } from "../table.ts";
 
 /** Counts the outcomes as they happen, because a command that fails has no result. */
-export interface Report {
+export interface LetterReport {
   /** Counts a dead letter that has been replayed or discarded. */
   count(letter: Message): void;
   readonly onLetter: NonNullable<ReplayRunOptions["onLetter"]>;
   printSummary(): void;
 }
 
-export function createReport(verb: "replayed" | "discarded", allSubscriptions: boolean = false): Report {
+export function createReport(verb: "replayed" | "discarded", allSubscriptions: boolean = false): LetterReport {
   const [taken, kept] = [new Map<string, number>(), new Map<string, number>()];
   const add = (counts: Map<string, number>, label: string) => counts.set(label, (counts.get(label) ?? 0) + 1);
   const count = ({ deadLetter }: Message) =>
@@ -44,7 +44,7 @@ export function createReport(verb: "replayed" | "discarded", allSubscriptions: b
 }
 
 /** Waits for `work`, and then prints the summary, even after a failure. Resolves with `undefined` if it was canceled. */
-export function withSummary<T>({ printSummary }: Report, work: Promise<T>): Promise<T | undefined> {
+export function withSummary<T>({ printSummary }: LetterReport, work: Promise<T>): Promise<T | undefined> {
   return work
     .catch((error) => (isDanubeError(error) && error.code === "CANCELED" ? undefined : Promise.reject(error)))
     .finally(printSummary);

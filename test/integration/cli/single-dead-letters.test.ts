@@ -100,8 +100,9 @@ test(
 test(
   "an ID selects the dead letters of every subscription, and a copy keeps an ID that is a position",
   async () => {
-    const { letters, ids, send } = await withLetters("");
-    await send("b", { attributes: { "x-original-topic": topic, "x-original-subscription": "billing" } });
+    const { letters, ids, send, broker } = await withLetters("");
+    const origin = { "x-original-topic": topic, "x-original-subscription": "billing", "x-original-topic-offset": "0" };
+    await broker.publish(deadLetter, "b", { attributes: { ...origin, "x-poison-policy": "dead_letter" } });
     await send("a", { attributes: letterOf("a") });
     await send("a", { attributes: letterOf("a", "mail") });
     expect(await ids()).toEqual([`${deadLetter}:0`, "a", "a"]);
