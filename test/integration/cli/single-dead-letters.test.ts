@@ -179,16 +179,17 @@ test(
 );
 
 test(
-  "fails if a chosen dead letter is never delivered",
+  "fails if a chosen dead letter is never delivered, and leaves later ones in place",
   async () => {
-    const { letters, send, replayed } = await withLetters("");
+    const { letters, send, replayed, broker } = await withLetters("");
     await send("a", { attributes: letterOf("a"), ttlMs: 100 });
+    await send("b", { attributes: letterOf("b") });
     await new Promise((resolve) => setTimeout(resolve, 100));
     expect(await letters("replay", "--id", "a")).toMatchObject({
       code: 1,
       stderr: expect.stringContaining(notRemoved),
     });
-    expect(replayed()).toEqual([]);
+    expect([replayed(), broker.messages(deadLetter).length]).toEqual([[], 2]);
   },
   timeoutMs,
 );
