@@ -27,7 +27,7 @@ export function createReplayConnection(danube: Danube): ReplayConnection & { clo
   const producerFor = memoize(async (topic: string, schemaId: bigint | undefined, version: number | undefined) => {
     const schema = createPassThroughCodec(schemaId, version);
     // Every message has a `deduplicationId`. In the copy of a broker's dead letter, a generated ID would pass for the original's.
-    const options = { topic, create: false, deduplicate: false, route: () => currentPartition, schema };
+    const options = { topic, create: false, deduplicate: false, route: () => currentPartition, schema } as const;
     const producer = await danube.createProducer(options);
     producers.push(producer);
     return producer;

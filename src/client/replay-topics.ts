@@ -49,7 +49,7 @@ export function findLetterTopics(danube: Danube, topic: string, signal?: AbortSi
     const found = [...(own ?? []), ...(ofPartitions ?? [])];
     if (found.length === 0 && (denial || !ofPartitions)) {
       const hint = "either the name is wrong, or no message has been dead-lettered to it yet";
-      throw denial ?? new DanubeError("TOPIC_NOT_FOUND", `topic ${topic} not found; ${hint}`);
+      throw denial ?? new DanubeError("TOPIC_NOT_FOUND", `${topic} does not exist; ${hint}`);
     }
     return found;
   });
