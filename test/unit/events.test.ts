@@ -83,12 +83,12 @@ describe("incidents", () => {
   test("limits a flood of failed messages without silencing later failures", () => {
     const log = createEventLog(undefined);
     for (let i = 0; i < 1_000; i++) {
-      log.warn("MESSAGE_SET_ASIDE", String(i));
+      log.warn("DEAD_LETTER_FAILED", String(i));
     }
     expect(warn).toHaveBeenCalledTimes(100);
     pass(30_000);
-    log.warn("MESSAGE_SET_ASIDE", "later");
-    expect(warn).toHaveBeenLastCalledWith("danube: MESSAGE_SET_ASIDE: later");
+    log.warn("DEAD_LETTER_FAILED", "later");
+    expect(warn).toHaveBeenLastCalledWith("danube: DEAD_LETTER_FAILED: later");
     expect(log.warnings()).toHaveLength(100);
   });
 });

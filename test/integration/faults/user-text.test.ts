@@ -65,7 +65,6 @@ test("argument errors show control characters as escapes", async () => {
 
 test.each([
   ["DEAD_LETTERED", "/default/failed"],
-  ["MESSAGE_SET_ASIDE", undefined],
   ["DEAD_LETTER_FAILED", (_: unknown, error: unknown) => Promise.reject(error)],
 ])("%s truncates a handler's message", async (code, deadLetter) => {
   await using setup = await setUp();
@@ -73,4 +72,12 @@ test.each([
   await setup.broker.publish(topic, "order");
   void orders.run(() => Promise.reject(new Error("x".repeat(1_000_000))), { retries: 0 });
   await expect.poll(() => setup.warnings.get(code)).toMatch(/^.{4000,5000}$/);
+});
+
+test("the error of run() truncates a handler's message", async () => {
+  await using setup = await setUp();
+  const orders = await setup.danube.subscribe({ topic, subscription: "billing" });
+  await setup.broker.publish(topic, "order");
+  const failing = orders.run(() => Promise.reject(new Error("x".repeat(1_000_000))), { retries: 0 });
+  await expect(failing).rejects.toThrow(/^.{4000,5000}$/);
 });

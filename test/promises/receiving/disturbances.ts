@@ -110,7 +110,7 @@ export const disturbances: Readonly<Record<string, Disturbance>> = {
     },
   },
 
-  "close with parked messages": {
+  "close after a failed message": {
     abandonsMessages: true,
     hasDeadLetter: false,
     appliesTo: ({ path }) => path.name === "run",

@@ -48,7 +48,7 @@ scenario.each(Object.entries(callbacks).flatMap(([owner, names]) => names.map((n
     const decode = (bytes: Uint8Array) => bytes.length;
 
     async function useEverything(): Promise<void> {
-      const options = { topic, subscription: "billing", schema: plant("reader", { decode }) };
+      const options = { topic, subscription: "billing", schema: plant("reader", { decode }), deadLetter() {} };
       const orders = await danube.subscribe(plant("subscription", options));
       const running = orders.run(
         async (message) => {

@@ -362,14 +362,14 @@ describe("no stall is reported", () => {
     expect(handled).toHaveLength(6);
   });
 
-  scenario.slow.each(types)("for a parked message (%s)", async (sim, type) => {
-    const { danube, setPolicy, publish, expectHealthy } = await start(sim);
+  scenario.slow.each(types)("after a failed message has ended run() (%s)", async (sim, type) => {
+    const { danube, setPolicy, publish } = await start(sim);
     await setPolicy({ maxRedeliveryCount: 0 });
     const orders = await danube.subscribe({ topic, subscription, type });
-    void orders.run(({ text }) => void expect(text()).not.toBe("0"), { retries: 0 });
     await publish(5);
-    await expectHealthy();
-    expect(orders.status().setAside).toBe(1);
+    await expect(orders.run(({ nack }) => nack(), { retries: 0 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+    await sim.sleep(300_000);
+    expect(danube.status().stalls.map(({ code }) => code)).toEqual(["RUN_FAILED"]);
   });
 
   scenario.slow("for expired messages, seeks and moves", async (sim) => {

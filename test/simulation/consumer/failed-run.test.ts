@@ -257,7 +257,7 @@ scenario("a reader that fails keeps the dead letter of a request", async (sim) =
 
   const openLetters = () => danube.subscribe({ topic: "/default/failed", subscription: "dead-letters" });
   const letters = await openLetters();
-  await letters.run(fail, { limit: 1 });
+  await expect(letters.run(fail)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
   await letters.close();
   expect(await texts(await openLetters(), 1)).toEqual(["payment"]);
 });

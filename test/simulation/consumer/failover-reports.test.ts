@@ -358,7 +358,10 @@ scenario.slow("the range covers an older message that the consumer has not handl
   const { cluster, orders, publish, unhandled, expectCovered } = await start(sim, { faults: losesLog });
   orders.stop();
   await sim.sleep(100);
-  void orders.run(({ text, nack }) => (text() === "order 30" ? nack() : unhandled.delete(text())));
+  void orders.run(({ text, nack }) => (text() === "order 30" ? nack({ delayMs: 600_000 }) : unhandled.delete(text())), {
+    order: "none",
+    blockingRetries: false,
+  });
   await publish(1);
   await sim.sleep(70_000);
   await publish(1);

@@ -63,11 +63,11 @@ scenario.each([
   [1_000, 2_000],
   [8_000, 13_000],
 ])("with a timeout of %i ms, a handler that never settles is abandoned at %i ms", async (sim, handlerTimeoutMs, at) => {
-  const { app, danube, videos, starts, stopsIn } = await open(sim, ["a1", "a2"]);
+  const { app, danube, videos, starts, stopsIn } = await open(sim, ["a1", "a2"], discard);
   await videos.run(stopsIn(forever), { handlerTimeoutMs, retries: 0, limit: 2 });
   await danube.close();
   expect(starts).toEqual(["a1 at 0", `a2 at ${at}`]);
-  expect(app.warnings().map(({ code }) => code)).toEqual(["MESSAGE_SET_ASIDE", "MESSAGE_SET_ASIDE"]);
+  expect(app.warnings()).toEqual([]);
   expect(app.handles().referenced).toBe(0);
 });
 

@@ -21,12 +21,15 @@ async function start(sim: Simulation, settings: NewTopicOptions = { intent: "tas
     exists,
     textsIn: (name: string) => (exists(name) ? cluster.messages(name).map(({ text }) => text) : []),
     hidePolicy: () => cluster.fault({ rpc: "GetSubscriptionFailurePolicy", ...denied }),
-    /** Lets one job fail, and returns the subscription's status. */
+    /** Lets one job fail, and returns the subscription's status with the code that `run` has rejected with. */
     async failOne(options: Partial<SubscribeOptions> = {}) {
       await using jobs = await danube.subscribe({ ...workers, ...options });
       await cluster.publish(topic, "bad");
-      await jobs.run(fail, { limit: 1, retries: 0 });
-      return jobs.status();
+      const code = await jobs.run(fail, { limit: 1, retries: 0 }).then(
+        () => undefined,
+        ({ code }) => code,
+      );
+      return { ...jobs.status(), code };
     },
   };
 }
@@ -62,10 +65,10 @@ scenario.each([true, false])("a definition reveals the topic without ManageTopic
   expect(textsIn(letters)).toEqual(["bad"]);
 });
 
-scenario("without ManageTopic and an intent, a failed job is parked", async (sim) => {
+scenario("without ManageTopic and an intent, a failed job ends run()", async (sim) => {
   const { hidePolicy, failOne, exists } = await start(sim);
   hidePolicy();
-  expect([(await failOne()).deadLettered, exists(letters)]).toEqual([0, false]);
+  expect([(await failOne()).code, exists(letters)]).toEqual(["HANDLER_FAILED", false]);
 });
 
 scenario.each([
@@ -73,10 +76,10 @@ scenario.each([
   [{ poisonPolicy: "drop" }],
   [{ poisonPolicy: "dead-letter", deadLetterTopic: topic }],
   [{ poisonPolicy: "dead-letter", deadLetterTopic: "/default/other-part-3" }],
-] as const)("an operator's policy %j overrides the intent, and parks the job", async (sim, policy) => {
+] as const)("an operator's policy %j overrides the intent, and the job ends run()", async (sim, policy) => {
   const { admin, cluster, failOne } = await start(sim);
   await admin.subscriptions.setFailurePolicy(topic, "workers", policy);
-  expect(await failOne({ intent: "task_queue" })).toMatchObject({ deadLettered: 0 });
+  expect(await failOne({ intent: "task_queue" })).toMatchObject({ deadLettered: 0, code: "HANDLER_FAILED" });
   expect([cluster.topics().length, cluster.messages(topic).length]).toEqual([1, 1]);
 });
 
@@ -88,23 +91,22 @@ scenario("deadLetter overrides the policy", async (sim) => {
 
 scenario("a temporary subscription writes no dead letter", async (sim) => {
   const { failOne, exists } = await start(sim);
-  await failOne({ temporary: true });
-  expect(exists(letters)).toBe(false);
+  expect([(await failOne({ temporary: true })).code, exists(letters)]).toEqual(["HANDLER_FAILED", false]);
 });
 
-scenario("a parked job follows a policy that gains a dead-letter topic", async (sim) => {
+scenario("the next run() follows a policy that gains a dead-letter topic", async (sim) => {
   const { admin, cluster, danube, textsIn } = await start(sim, { dispatch: "reliable" });
   const jobs = await danube.subscribe(workers);
   await cluster.publish(topic, "bad");
-  const running = jobs.run(fail, { retries: 0, forMs: 60_000 });
+  await expect(jobs.run(fail, { retries: 0 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
   await sim.sleep(25_000);
   const policy = { poisonPolicy: "dead-letter", deadLetterTopic: "/default/failed" } as const;
   await admin.subscriptions.setFailurePolicy(topic, "workers", policy);
-  await running;
+  await jobs.run(fail, { retries: 0, limit: 1 });
   expect(textsIn("/default/failed")).toEqual(["bad"]);
 });
 
-scenario("a job is parked while the consumer may not publish, and moves once it may", async (sim) => {
+scenario("a job blocks the next one while the consumer may not publish, and moves once it may", async (sim) => {
   const { app, cluster, danube, textsIn } = await start(sim);
   const jobs = await danube.subscribe(workers);
   const allow = cluster.fault({ rpc: "CreateProducer", ...denied });
@@ -112,15 +114,13 @@ scenario("a job is parked while the consumer may not publish, and moves once it 
   await cluster.publish(topic, "good");
   const running = jobs.run(({ text }) => (text() === "bad" ? fail() : undefined), { forMs: 100_000 });
   await sim.sleep(5_000);
+  expect([jobs.status().handled, app.warnings().map(({ code }) => code)]).toEqual([0, ["DEAD_LETTER_FAILED"]]);
   allow();
-  await sim.sleep(40_000);
-  expect(jobs.status()).toMatchObject({ handled: 1, setAside: 1, deadLettered: 0 });
-  expect(app.warnings().map(({ code }) => code)).toEqual(["DEAD_LETTER_FAILED", "MESSAGE_SET_ASIDE"]);
-  await running;
+  expect(await running).toMatchObject({ handled: 1, failed: 1 });
   expect(textsIn(letters)).toEqual(["bad"]);
 });
 
-scenario("a failed request is not parked if the consumer may not publish its dead letter", async (sim) => {
+scenario("a failed request is discarded if the consumer may not publish its dead letter", async (sim) => {
   const { cluster, danube } = await start(sim);
   const jobs = await danube.subscribe(workers);
   cluster.fault({ rpc: "CreateProducer", ...denied });

@@ -66,51 +66,7 @@ scenario("handles a resend of an expired message", async (sim) => {
   expect(succeeded).toEqual(["resend"]);
 });
 
-scenario("resends of a parked message do not fill the window", async (sim) => {
-  const { cluster, send, orders, succeeded, read } = await open(sim);
-  const running = read();
-  for (let i = 0; i < 25; i++) {
-    await send("bad", event);
-  }
-  await send("other");
-  await sim.sleep(1_000);
-  expect(succeeded).toEqual(["other"]);
-  await send("resend", event);
-  await cluster.acknowledged(topic, "billing", 1_000);
-  expect(succeeded).toEqual(["other", "resend"]);
-  orders.stop();
-  expect(await running).toMatchObject({ handled: 2, failed: 25 });
-});
-
-scenario("the latest parked resend survives a restart", async (sim) => {
-  const { danube, send, read } = await open(sim, { type: "exclusive" });
-  void read();
-  await send("bad 1", event);
-  await send("bad 2", event);
-  await sim.sleep(1_000);
-  await danube.close();
-  const next = await sim.spawn().connect().subscribe({ topic, subscription: "billing", type: "exclusive" });
-  const seen: string[] = [];
-  await next.run(({ text }) => seen.push(text()), { forMs: shortWaitMs });
-  expect(seen).toEqual(["bad 2"]);
-});
-
-scenario("a resend that expires leaves the parked message for the next run", async (sim) => {
-  const { send, orders } = await open(sim);
-  await send("bad", event);
-  const running = orders.run(({ text }) => (text() === "bad" ? Promise.reject(new Error("no")) : sim.sleep(3_000)), {
-    retries: 0,
-    forMs: 5_000,
-  });
-  await send("slow", { key: "ada" });
-  await send("resend", { ...event, ttlMs: 500 });
-  await running;
-  const seen: string[] = [];
-  await orders.run(({ text }) => seen.push(text()), { forMs: 1_000 });
-  expect([seen, orders.status().expired]).toEqual([["bad"], 1]);
-});
-
-scenario.each([true, false])("the next run handles a parked event once (stopped: %s)", async (sim, isStopped) => {
+scenario.each([true, false])("the next run handles a failed event once (stopped: %s)", async (sim, isStopped) => {
   const { cluster, send, orders } = await open(sim, { type: "exclusive" });
   await send("original", event);
   await send("resend", event);
@@ -120,7 +76,8 @@ scenario.each([true, false])("the next run handles a parked event once (stopped:
     }
     throw new Error("no");
   };
-  await orders.run(fail, { retries: 0, limit: 1 });
+  const failing = orders.run(fail, { retries: 0 });
+  await (isStopped ? failing : expect(failing).rejects.toMatchObject({ code: "HANDLER_FAILED" }));
   expect(await orders.run(() => sim.sleep(100), { forMs: 1_000, concurrency: 2, order: "none" })).toMatchObject({
     handled: 1,
   });

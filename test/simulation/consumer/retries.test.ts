@@ -12,21 +12,24 @@ scenario.each<[RunOptions["retries"], string | undefined, object]>([
   [6, deadLetter, { attempts: 7, deadLettered: 1 }],
   [() => 7_000, deadLetter, { attempts: 9, deadLettered: 0 }],
   [undefined, deadLetter, { attempts: 4, deadLettered: 1 }],
-  [1, undefined, { attempts: 2, setAside: 1 }],
+  [1, undefined, { attempts: 2, setAside: 1, code: "HANDLER_FAILED" }],
   [undefined, undefined, { attempts: 10, setAside: 0 }],
 ])("a late nack follows retries: %s, deadLetter: %s", async (sim, retries, deadLetter, expected) => {
   const { cluster, app, danube } = await setUp(sim);
   const { run, status } = await danube.subscribe({ ...options, ack: "manual", deadLetter });
   await cluster.publish(topic, "charge");
   let attempts = 0;
-  await run(({ ack, nack }) => void app.sleep(20).then(() => (++attempts < 10 ? nack() : ack())), {
+  const code = await run(({ ack, nack }) => void app.sleep(20).then(() => (++attempts < 10 ? nack() : ack())), {
     retries,
     forMs: 60_000,
-  });
-  expect({ attempts, ...status() }).toMatchObject(expected);
+  }).then(
+    () => undefined,
+    ({ code }) => code,
+  );
+  expect({ attempts, code, ...status() }).toMatchObject({ code: undefined, ...expected });
 });
 
-scenario("a message that late nacks postpone is not parked", async (sim) => {
+scenario("a message that late nacks postpone does not end run()", async (sim) => {
   const { cluster, app, danube } = await setUp(sim);
   const { run } = await danube.subscribe({ ...options, ack: "manual" });
   await cluster.publish(topic, "charge");

@@ -23,7 +23,8 @@ async function open(sim: Simulation, broker: BrokerOptions = {}, { partitions }:
     const texts: string[] = [];
     await subscription.run((message, context) => texts.push(message.text()) && handler?.(message, context), {
       forMs,
-      retries: 0,
+      order: "none",
+      blockingRetries: false,
     });
     await subscription.close({ timeoutMs: 2_000 });
     return texts;
@@ -39,12 +40,10 @@ async function open(sim: Simulation, broker: BrokerOptions = {}, { partitions }:
   return { cluster, app, danube, operator, send, sendAll, runOnce, seek };
 }
 
-const parking = (parked: string | undefined): Handler<Uint8Array> =>
-  function handle({ text }) {
-    if (text() === parked) {
-      throw new Error("no");
-    }
-  };
+const postponing =
+  (postponed: string | undefined): Handler<Uint8Array> =>
+  ({ text, nack }) =>
+    text() === postponed && nack({ delayMs: 60_000 });
 
 describe("handles the messages again", () => {
   scenario.each([
@@ -72,12 +71,12 @@ describe("handles the messages again", () => {
     expect(await runOnce()).toEqual([...all, "new"]);
   });
 
-  scenario("beyond a parked message, also after it has been handled", async (sim) => {
+  scenario("beyond a postponed message, also after it has been handled", async (sim) => {
     const { sendAll, runOnce, seek } = await open(sim);
     await sendAll();
-    await runOnce(parking(all[0]));
+    await runOnce(postponing(all[0]));
     await seek(3);
-    expect(await runOnce(parking(all[3]))).toEqual(all.slice(3));
+    expect(await runOnce(postponing(all[3]))).toEqual(all.slice(3));
     expect(await runOnce()).toEqual([all[3]]);
     await seek(5);
     expect(await runOnce()).toEqual([all[5]]);
@@ -137,19 +136,19 @@ describe("discards after a close", () => {
     expect([await runOnce(), cluster.messages(topic).length]).toEqual([[], 2]);
   });
 
-  scenario("what a move redelivers behind a parked message", async (sim) => {
+  scenario("what a move redelivers behind a postponed message", async (sim) => {
     const { cluster, send, sendAll, runOnce } = await open(sim, { brokers: 2 });
     await sendAll();
     await send("later");
-    await runOnce(parking(all[1]));
+    await runOnce(postponing(all[1]));
     await cluster.moveTopic(topic, 1 - ownerOf(cluster, topic));
     expect(await runOnce()).toEqual([all[1]]);
   });
 
-  scenario("what a restart redelivers behind a parked message", async (sim) => {
+  scenario("what a restart redelivers behind a postponed message", async (sim) => {
     const { cluster, sendAll, runOnce } = await open(sim);
     await sendAll();
-    await runOnce(parking(all[1]));
+    await runOnce(postponing(all[1]));
     await cluster.restart(0);
     expect(await runOnce()).toEqual([all[1]]);
   });
@@ -159,7 +158,7 @@ describe("discards after a close", () => {
     for (const text of numberedTexts(40)) {
       await send(text);
     }
-    await runOnce(parking(all[0]));
+    await runOnce(postponing(all[0]));
     await cluster.restart(0);
     // This consumer closes before the broker has repeated everything.
     const stop = cluster.fault({ rpc: "Ack", delayMs: 500, times: 1_000 });

@@ -176,15 +176,11 @@ describe.each(["shared", "exclusive", "key-shared"] as const)("repeated run() ca
 
 scenario("applies stop() to the next run() if the current run() rejects", async (sim) => {
   const { cluster, subscription } = await open(sim);
-  for (let i = 0; i < 5; i++) {
-    await cluster.publish(topic, String(i));
-  }
-  const handler = ({ text }: Message) => {
-    if (text() === "4") {
-      subscription.stop();
-    }
-    throw new Error("broken");
-  };
-  await expect(subscription.run(handler, { retries: 0 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+  await cluster.publish(topic, "slow");
+  await cluster.publish(topic, "bad");
+  const handler = ({ text, nack }: Message) =>
+    text() === "bad" ? nack() : sim.sleep(1_000).then(() => subscription.stop());
+  const failing = subscription.run(handler, { retries: 0, concurrency: 2, order: "none" });
+  await expect(failing).rejects.toMatchObject({ code: "HANDLER_FAILED" });
   expect(await subscription.run(handler, { forMs: 10_000 })).toMatchObject({ reason: "stopped" });
 });

@@ -93,7 +93,7 @@ describe("a handler's result", () => {
   ] as const)("%s fails the attempt", async (sim, _, handler, message) => {
     const { cluster, events, jobs } = await open(sim);
     await cluster.publish(topic, "job");
-    expect(await jobs.run(handler, { limit: 1, retries: 0 })).toMatchObject({ handled: 0, failed: 1 });
+    await expect(jobs.run(handler, { retries: 0 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
     expect(events("handler-failed")).toMatchObject([{ error: { message: expect.stringMatching(message) } }]);
   });
 
@@ -114,7 +114,7 @@ describe("a handler's result", () => {
   scenario("an Observable from the deadLetter function keeps the message", async (sim) => {
     const { cluster, jobs } = await open(sim, { deadLetter: () => defer(async () => {}) });
     await cluster.publish(topic, "job");
-    await jobs.run(({ nack }) => nack(), { limit: 1, retries: 0 });
+    await expect(jobs.run(({ nack }) => nack(), { retries: 0 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
     expect(jobs.status()).toMatchObject({ deadLettered: 0, setAside: 1 });
   });
 });

@@ -295,19 +295,6 @@ scenario.each<[string, number | undefined, number, number, number, number]>([
   expect(fleet.warnings()).toEqual([]);
 });
 
-scenario.each([
-  [127, 5],
-  [40, 20],
-])("with a window of %d, run() ends after %d parked messages", async (sim, size, parked) => {
-  const { cluster, setWindow } = await setUpTopic(sim);
-  const jobs = await sim.spawn().connect().subscribe(workers);
-  await setWindow(size);
-  await publish(cluster, size);
-  await sim.sleep(2_000);
-  const failing = jobs.run(() => Promise.reject(new Error("no database")), { retries: 0 });
-  await expect(failing).rejects.toThrow(`${parked} messages from ${topic} failed and are parked`);
-});
-
 scenario("the admin option makes the calls", async (sim) => {
   const { cluster, app, admin, window } = await setUpTopic(sim);
   const ownCalls: string[] = [];

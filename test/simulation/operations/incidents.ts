@@ -160,7 +160,7 @@ export const incidents: Record<string, RoutineEvent> = {
       service.isLetterTableDown = true;
       await during(down, 60_000)(service);
       service.isLetterTableDown = false;
-      // The replay runs once, and parked messages reach the table only at their next attempt.
+      // The replay runs once, and failed messages reach the table only at their next attempt.
       await service.sim.sleep(15_000);
     },
   },
@@ -203,7 +203,7 @@ export const incidents: Record<string, RoutineEvent> = {
   "a release always throws": { run: inTurn(deploy(throws), wait(60_000), deploy()) },
   "a release fails hundreds of orders": { rate: 6, run: inTurn(deploy(throws), wait(60_000), deploy()) },
   "deploys follow each other": { run: deployRepeatedly, isHealthy: true },
-  "deploys pass on a parked message": {
+  "deploys pass on a failed message": {
     release: { subscribe: () => ({ deadLetter: undefined }) },
     run: inTurn(together(during(failsOnce, 60_000), deployRepeatedly), deploy()),
   },

@@ -11,11 +11,8 @@ interface Replica {
   consuming?: Promise<void>;
 }
 
-/** How often the failing messages fail. A message is dead-lettered or parked after four attempts. */
+/** How often the failing messages fail. After four attempts, a message is dead-lettered or ends `run`. */
 const failuresPerMessage = { none: 0, transient: 1, persistent: 4 };
-
-/** How long `run` lasts in a service that parks messages. Parked messages are retried by the next `run`. */
-const runForMs = 30_000;
 
 /** The replicas of an application that consumes the topic. */
 export class Service {
@@ -120,14 +117,16 @@ export class Service {
 
   async #run(actor: Actor, subscription: Subscription<unknown>): Promise<void> {
     const { concurrency, order, failures, deadLetter } = this.#spec;
-    // A message is also parked if a fault prevents its dead-lettering.
-    const parks = failures === "persistent" && (deadLetter !== true || this.#stage.scenario.events.some(isFault));
-    const options = { concurrency, order, forMs: parks ? runForMs : undefined };
-    do {
-      await subscription
-        .run((message, { signal }) => this.#handle(actor, message, signal), options)
-        .catch((error: DanubeError) => (parks && error.code === "HANDLER_FAILED" ? undefined : Promise.reject(error)));
-    } while (parks && actor.record.stoppedAt === undefined);
+    // A message also ends `run` if a fault prevents its dead-lettering.
+    const mayFail = failures === "persistent" && (deadLetter !== true || this.#stage.scenario.events.some(isFault));
+    for (let hasFailed = true; hasFailed && actor.record.stoppedAt === undefined;) {
+      hasFailed = await subscription
+        .run((message, { signal }) => this.#handle(actor, message, signal), { concurrency, order })
+        .then(
+          () => false,
+          (error: DanubeError) => (mayFail && error.code === "HANDLER_FAILED") || Promise.reject(error),
+        );
+    }
   }
 
   async #loop(actor: Actor, subscription: Subscription<unknown>): Promise<void> {

@@ -54,7 +54,7 @@ async function start(sim: Simulation, delayOf: (text: string) => number = () => 
   };
 }
 
-const failAll = (limit: number) => [reject, { retries: 0, concurrency: 10, limit }] as const;
+const failAll = (limit: number, forMs?: number) => [reject, { retries: 0, concurrency: 10, limit, forMs }] as const;
 
 scenario("the subscriptions and schema versions of a client take turns", async (sim) => {
   const { cluster, danube, most, subscribe, publish } = await start(sim);
@@ -96,7 +96,7 @@ scenario("a dead letter that times out does not fail those behind it", async (si
   const { app, subscribe, publish } = await start(sim, (text) => (/[14]/.test(text) ? 60_000 : 0));
   const billing = await subscribe("billing");
   await publish(10);
-  await billing.run(...failAll(10));
+  await billing.run(...failAll(10, 12_000));
   expect(billing.status().deadLettered).toBe(8);
   expect(app.warnings("DEAD_LETTER_FAILED")).toHaveLength(2);
 });
@@ -106,7 +106,7 @@ scenario("rejected dead letters do not fail those behind them", async (sim) => {
   const billing = await subscribe("billing");
   await publish(10);
   cluster.fault({ rpc: "SendMessage", code: 3, message: "schema validation failed", times: 3 });
-  await billing.run(...failAll(10));
+  await billing.run(...failAll(10, 5_000));
   expect(billing.status().deadLettered).toBe(7);
 });
 
@@ -114,10 +114,10 @@ scenario("in an outage, the waiting dead letters fail after two timeouts, but no
   const { app, cluster, subscribe, publish } = await start(sim, (text) => (text === "new" ? 0 : 60_000));
   const billing = await subscribe("billing");
   await publish(4);
-  const running = billing.run(...failAll(5));
+  const running = billing.run(...failAll(5, 12_000));
   await sim.sleep(1.5 * sendTimeoutMs);
   await cluster.publish(topic, "new", { key: "new" });
-  await sim.until(() => app.warnings("MESSAGE_SET_ASIDE").length === 4, sendTimeoutMs);
+  await sim.until(() => app.warnings("DEAD_LETTER_FAILED").length === 4, sendTimeoutMs);
   await running;
   expect(app.warnings("DEAD_LETTER_FAILED").at(-1)?.message).toMatch(/not sent, because earlier ones to/);
   expect(cluster.messages(deadLetter).map(({ text }) => text)).toEqual(["new"]);

@@ -66,12 +66,11 @@ describe("a misbehaving requester", () => {
     expect([cluster.messages("/default/dead").length, warningsOf(danube)]).toEqual([1, ["DEAD_LETTERED"]]);
   });
 
-  scenario("parks a failed job that has a reply topic but no correlation ID", async (sim) => {
+  scenario("keeps a failed job that has a reply topic but no correlation ID", async (sim) => {
     const { danube, cluster } = await setUp(sim);
     const prices = await danube.subscribe(service);
     await cluster.publish(topic, "job", { attributes: { "x-danube-reply-to": replies } });
-    await prices.run(({ json }) => json(), { limit: 1, retries: 0 });
-    expect(warningsOf(danube)).toEqual(["MESSAGE_SET_ASIDE"]);
+    await expect(prices.run(({ json }) => json(), { retries: 0 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
   });
 });
 
@@ -189,17 +188,14 @@ scenario('sends no replies if the "replies" option is false', async (sim) => {
   const audit = await danube.subscribe({ ...service, subscription: "audit", replies: false });
   const prices = await danube.subscribe(service);
   const { request } = await danube.createRequester({ topic });
-  const responses = Promise.all(["fail", "answer"].map(async (text) => (await request(text)).text()));
-  const audited = await audit.run(
+  const responses = Promise.all(["answer", "fail"].map(async (text) => (await request(text)).text()));
+  const auditing = audit.run(
     ({ text, reply }) => (text() === "fail" ? Promise.reject(new Error("no")) : reply("audit")),
-    { limit: 2, retries: 0 },
+    { retries: 0 },
   );
+  await expect(auditing).rejects.toMatchObject({ code: "HANDLER_FAILED" });
   void prices.run(echo);
-  expect([await responses, audited, warningsOf(danube)]).toMatchObject([
-    ["fail", "answer"],
-    { failed: 1 },
-    ["MESSAGE_SET_ASIDE"],
-  ]);
+  expect([await responses, audit.status().handled, warningsOf(danube)]).toEqual([["answer", "fail"], 1, []]);
 });
 
 scenario("cancel() rejects only the pending requests of the canceled task", async (sim) => {

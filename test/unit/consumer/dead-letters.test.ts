@@ -197,20 +197,23 @@ test.each(["run", "loop"])("close() waits for a message that is being dead-lette
   await readLoop;
 });
 
-test("parks a message until the next run() if dead-lettering fails", async () => {
+test("keeps a message for the next run() if a shutdown follows a failed dead letter", async () => {
   const { danube, events } = await start();
-  let isUnavailable = true;
+  const shutdown = new AbortController();
   const subscription = await danube.subscribe({
     topic,
     subscription: "billing",
-    deadLetter: () => (isUnavailable ? Promise.reject(new Error("away")) : undefined),
+    deadLetter() {
+      if (!shutdown.signal.aborted) {
+        setTimeout(() => shutdown.abort());
+        throw new Error("away");
+      }
+    },
   });
   const { send } = await danube.createProducer({ topic });
   await send("bad");
-  expect(await subscription.run(poison, { limit: 1, retries: 0 })).toMatchObject({ failed: 1 });
-  expect(codesOf(events)).toEqual(["DEAD_LETTER_FAILED", "MESSAGE_SET_ASIDE"]);
-  expect(subscription.status()).toMatchObject({ deadLettered: 0, setAside: 1 });
-  isUnavailable = false;
+  await subscription.run(poison, { signal: shutdown.signal, retries: 0 });
+  expect([codesOf(events), subscription.status().deadLettered]).toEqual([["DEAD_LETTER_FAILED"], 0]);
   await subscription.run(poison, { limit: 1, retries: 0 });
   expect(subscription.status()).toMatchObject({ deadLettered: 1 });
 });

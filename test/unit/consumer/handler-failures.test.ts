@@ -75,18 +75,16 @@ test("dead-letters a message whose handler repeatedly exceeds handlerTimeoutMs",
 test("ignores a late ack or checkpoint from a handler that has timed out", async () => {
   const { danube, broker } = await createFixture();
   const orders = await danube.subscribe(billing);
-  await broker.publish(topic, "first", { key: "k" });
-  await broker.publish(topic, "second", { key: "k" });
+  await broker.publish(topic, "first");
   const attempts: [Message, HandlerContext][] = [];
   const handler = (message: Message, context: HandlerContext) =>
-    attempts.push([message, context]) === 1 && new Promise(() => {});
-  expect(await orders.run(handler, { handlerTimeoutMs: 100, retries: 0, limit: 2 })).toMatchObject({
-    handled: 1,
-    failed: 1,
+    attempts.push([message, context]) && new Promise(() => {});
+  await expect(orders.run(handler, { handlerTimeoutMs: 100, retries: 0 })).rejects.toMatchObject({
+    code: "HANDLER_FAILED",
   });
   const [[late, context]] = attempts as [[Message, HandlerContext]];
   late.ack();
   await expect(context.checkpoint("stale")).rejects.toMatchObject({ code: "CANCELED" });
-  expect(orders.status()).toMatchObject({ handled: 1, setAside: 1 });
+  expect(orders.status()).toMatchObject({ handled: 0, setAside: 1 });
   await expect(orders.run(() => {}, { handlerTimeoutMs: 0 })).rejects.toThrow(TypeError);
 });

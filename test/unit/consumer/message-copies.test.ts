@@ -57,9 +57,11 @@ describe.each(Object.entries(changes))("a handler that %s and then fails", (_, c
 
   test("passes the unmodified message to a deadLetter function and to a later loop", async () => {
     const letters: unknown[] = [];
+    const shutdown = new AbortController();
     const deadLetter = (message: Message) => {
       letters.push(contentOf(message));
       change(message);
+      setTimeout(() => shutdown.abort());
       throw new Error("away, too");
     };
     const { subscription } = await withMessage({ deadLetter });
@@ -67,7 +69,7 @@ describe.each(Object.entries(changes))("a handler that %s and then fails", (_, c
       change(message);
       throw new Error("away");
     };
-    await subscription.run(failing, { retries: 0, limit: 1 });
+    await subscription.run(failing, { retries: 0, signal: shutdown.signal });
     const laterMessages: unknown[] = [];
     for await (const message of subscription.messages({ limit: 1 })) {
       laterMessages.push(contentOf(message));

@@ -85,6 +85,8 @@ export function createDispatcherFixture({ isManual = false }: { isManual?: boole
       isExplicit: false,
       hasDestination: () => false,
       findDestination: async () => false,
+      isInDoubt: () => false,
+      forgetRejections() {},
       publish: () => Promise.reject(new Error("no destination")),
       close: async () => {},
     },

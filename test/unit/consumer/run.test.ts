@@ -111,35 +111,17 @@ describe("when a handler fails", () => {
     ]);
   });
 
-  test("parks the message until the next run() once retries are exhausted", async () => {
-    const { run, comeWith, partition, events } = setUp();
+  test("rejects once retries are exhausted, and keeps the messages in order for the next run()", async () => {
+    const { run, comeWith, partition } = setUp();
     comeWith("a", "b");
-    let broken = true;
-    const handler: Handler<string> = ({ payload }) => {
-      if (broken && payload === "m0") {
-        throw new Error("poison");
-      }
-    };
-    expect(await run(handler, { limit: 2, retries: 0 })).toEqual({ handled: 1, failed: 1, reason: "limit" });
-    expect(partition.handled).toEqual([1]);
-    expect(events.at(-1)).toMatchObject({ type: "warning", code: "MESSAGE_SET_ASIDE" });
-    broken = false;
-    expect(await run(handler, { limit: 1 })).toMatchObject({ handled: 1 });
-    expect(partition.handled).toEqual([1, 0]);
-  });
-
-  test("run() rejects when five messages are parked", async () => {
-    const { run, comeWith, partition, dispatcher } = setUp();
-    comeWith(...Array(8).fill(undefined));
     const cause = new Error("database away");
-    const failing = run(
-      () => {
-        throw cause;
-      },
-      { retries: 0 },
-    );
-    await expect(failing).rejects.toMatchObject({ code: "HANDLER_FAILED", cause });
-    expect([partition.handled, dispatcher.snapshot().queued]).toEqual([[], 8]);
+    await expect(run(() => Promise.reject(cause), { retries: 0 })).rejects.toMatchObject({
+      code: "HANDLER_FAILED",
+      cause,
+    });
+    expect(partition.handled).toEqual([]);
+    expect(await run(() => {}, { limit: 2 })).toMatchObject({ handled: 2 });
+    expect(partition.handled).toEqual([0, 1]);
   });
 
   test("does not retry a SCHEMA_REJECTED error", async () => {
@@ -150,7 +132,7 @@ describe("when a handler fails", () => {
       calls++;
       throw new DanubeError("SCHEMA_REJECTED", "no JSON");
     };
-    expect(await run(handler, { limit: 1, retries: 5 })).toMatchObject({ failed: 1 });
+    await expect(run(handler, { retries: 5 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
     expect(calls).toBe(1);
   });
 
@@ -160,7 +142,7 @@ describe("when a handler fails", () => {
     const retries = () => {
       throw new Error("also broken");
     };
-    expect(await run(() => Promise.reject(new Error("x")), { limit: 1, retries })).toMatchObject({ failed: 1 });
+    await expect(run(() => Promise.reject(new Error("x")), { retries })).rejects.toThrow("after 1 attempt(s)");
   });
 });
 

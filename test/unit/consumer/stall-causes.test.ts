@@ -39,7 +39,6 @@ function causesOf({ type = "shared", both = {}, later, received: offset, redeliv
     earlier: sampleOf(both),
     later: sampleOf({ ...both, ...later }),
     received,
-    parked: [],
     waitedMs: 20_000,
     readPolicy: async () => resolvePolicy({ maxRedeliveryCount: redeliveries }),
     readWindow: async () => 10,

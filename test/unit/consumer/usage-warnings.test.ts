@@ -59,24 +59,6 @@ describe("run() with unused concurrency", () => {
   });
 });
 
-test("the MESSAGE_SET_ASIDE warning suggests the deadLetter option only if that option is unset", async () => {
-  const { broker, danube, warnings } = await start();
-  await broker.createTopic(topic);
-  const fail = () => {
-    throw new Error("boom");
-  };
-  for (const deadLetter of [undefined, fail]) {
-    const subscription = await danube.subscribe({ topic, subscription: `s-${deadLetter?.name}`, deadLetter });
-    await broker.publish(topic, "x");
-    await subscription.run(fail, { limit: 1, retries: 0 });
-  }
-  const parkedWarnings = warnings.filter((warning) => warning.startsWith("MESSAGE_SET_ASIDE"));
-  expect(parkedWarnings).toEqual([
-    expect.stringContaining('set "deadLetter" in subscribe()'),
-    expect.not.stringContaining("deadLetter"),
-  ]);
-});
-
 describe("timed warnings", () => {
   afterEach(() => void vi.useRealTimers());
 

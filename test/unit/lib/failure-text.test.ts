@@ -33,5 +33,5 @@ test("ends at a cycle, an endless chain and a getter that throws", () => {
 test("keeps the codes of a text that is truncated", () => {
   const error = new Error("x".repeat(5_000), { cause: coded("ECONNRESET") });
   expect(failureText(error, 24)).toBe("Error: xxxx (ECONNRESET)");
-  expect(briefFailureText(error)).toMatch(/^.{100,1100} \(ECONNRESET\)$/);
+  expect(briefFailureText(error)).toMatch(/^.{3000,4500} \(ECONNRESET\)$/);
 });

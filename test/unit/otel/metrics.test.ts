@@ -70,7 +70,9 @@ test("sums metrics across multiple clients", async () => {
   const attached = await first.subscribe({ ...options, type: "exclusive" });
   const { send } = await first.createProducer({ topic });
   await send("bad");
-  await attached.run(() => Promise.reject("no"), { limit: 1, retries: 1 });
+  await expect(attached.run(() => Promise.reject("no"), { retries: 1 })).rejects.toMatchObject({
+    code: "HANDLER_FAILED",
+  });
   expect(await sdk.metrics(topic)).toMatchObject({
     [`messaging_danube_subscription_set_aside_messages_total${labels}`]: 1,
     [`messaging_danube_subscription_redelivered_messages_total${labels}`]: 1,
@@ -83,7 +85,9 @@ test("sums metrics across multiple clients", async () => {
   const newest = await second.subscribe({ ...options, type: "exclusive" });
   await expect.poll(() => attached.status().partitions[0]?.state).toBe("standby");
   expect(await sdk.metrics(topic)).toMatchObject({ [partitions("attached")]: 1, [partitions("standby")]: 1 });
-  await newest.run(() => Promise.reject("no"), { limit: 1, retries: 0 });
+  await expect(newest.run(() => Promise.reject("no"), { retries: 0 })).rejects.toMatchObject({
+    code: "HANDLER_FAILED",
+  });
   await first.close();
   await newest.close();
   expect(await sdk.metrics(topic)).toMatchObject({

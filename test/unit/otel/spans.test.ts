@@ -244,7 +244,7 @@ describe("process and ack", () => {
 
   test("a traced handler that returns an Observable fails", async () => {
     const { topic, orders } = await subscribed("a");
-    expect(await orders.run(() => of(1), { limit: 1, retries: 0 })).toMatchObject({ handled: 0, failed: 1 });
+    await expect(orders.run(() => of(1), { retries: 0 })).rejects.toMatchObject({ code: "HANDLER_FAILED" });
     expect(sdk.ended("process", topic)).toMatchObject([{ status: { code: api.SpanStatusCode.ERROR } }]);
   });
 
@@ -329,7 +329,9 @@ test("does not record payloads, tokens or user attributes", async () => {
   const checked = await instrumented.createProducer({ topic: newTopic(), schema });
   await expect(checked.send({ password: secret })).rejects.toMatchObject({ code: "SCHEMA_REJECTED" });
   // The SyntaxError quotes the payload.
-  await orders.run((message) => message.json(), { limit: 1, retries: 0 });
+  await expect(orders.run((message) => message.json(), { retries: 0 })).rejects.toMatchObject({
+    code: "HANDLER_FAILED",
+  });
   await instrumented.close();
   expect(sdk.ended("process", topic)).toMatchObject([{ attributes: { "error.type": "SyntaxError" } }]);
   expect(sdk.dump()).toContain("SCHEMA_REJECTED");

@@ -128,13 +128,13 @@ function overtakes({ spec, attempts, attemptsById }: ServiceHistory, first: Atte
   if (attempts.indexOf(first) < attempts.indexOf(previous)) {
     return true;
   }
-  // In a loop, later messages overtake a nacked one. In `run`, they overtake a parked one, which failed four times.
+  // In a loop, later messages overtake a nacked one.
   const processAttempts = attemptsById.get(previous.id)?.filter(({ process }) => process === first.process) ?? [];
   const running = processAttempts.find(({ startedAt, endedAt = Number.POSITIVE_INFINITY }) => {
     return startedAt < first.startedAt && first.startedAt < endedAt;
   });
   const retry = processAttempts.find(
-    (attempt) => attempts.indexOf(attempt) > attempts.indexOf(first) && attempt.number > 1 && attempt.number <= 4,
+    (attempt) => attempts.indexOf(attempt) > attempts.indexOf(first) && attempt.number > 1,
   );
   return running !== undefined || (spec.reader === "run" && retry !== undefined);
 }
