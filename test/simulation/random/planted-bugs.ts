@@ -109,7 +109,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     replacement: "delivery.source.markHandled(delivery);",
   },
   "last-nack-is-dropped": {
-    file: "consumer/dispatch/dispatcher.ts",
+    file: "consumer/dispatch/failures.ts",
     original: 'if (outcome === "settled") {',
     replacement: "if (outcome) {",
   },
