@@ -125,7 +125,7 @@ test.each([
   }
 });
 
-test.each(["concurrency", "order", "retries", "handlerTimeoutMs"])(
+test.each(["concurrency", "order", "retries", "blockingRetries", "handlerTimeoutMs"])(
   "fails before it subscribes for exactly those values of %s that run() rejects",
   async (name) => {
     const { broker, danube } = await createFixture();
@@ -134,7 +134,7 @@ test.each(["concurrency", "order", "retries", "handlerTimeoutMs"])(
       subscription: "s",
       create: { dispatch: "non-reliable" },
     });
-    for (const value of [undefined, null, -1, 0, 1, 1.5, Infinity, "8", "key", "partition", "none", () => 1]) {
+    for (const value of [undefined, null, -1, 0, 1, 1.5, Infinity, "8", "key", "partition", "none", false, () => 1]) {
       const [{ status }] = await Promise.allSettled([run(() => {}, { [name]: value, forMs: 1 })]);
       const subscribesBefore = broker.calls("Subscribe");
       const server = new DanubeServer({ brokers: broker.urls, subscription: "s", consumer: { [name]: value } });

@@ -19,14 +19,14 @@ describe("the library", () => {
   type Handler = (message: Message<unknown>) => unknown;
   const readPayload: Handler = ({ payload }) => payload;
 
-  async function statusAfter(payload: string, schema: PayloadDecoder<unknown> | undefined, handler: Handler) {
+  async function outcomeOf(payload: string, schema: PayloadDecoder<unknown> | undefined, handler: Handler) {
     const { broker, danube } = await createFixture();
     await broker.createTopic(topic);
     const subscription = await danube.subscribe({ topic, subscription: "s", schema });
     await broker.publish(topic, payload);
-    void subscription.run(handler, { retries: 0 }).catch(() => {});
-    await expect.poll(() => danube.status().warnings.length).toBeGreaterThan(0);
-    return danube.status();
+    const error = await subscription.run(handler, { retries: 0 }).catch((error) => error);
+    expect(error).toMatchObject({ code: "HANDLER_FAILED" });
+    return { ...danube.status(), error };
   }
 
   test.each<[string, string, PayloadDecoder<unknown> | undefined, Handler]>([
@@ -37,23 +37,17 @@ describe("the library", () => {
     ["a Valibot action", `"${secret}"`, json("s", { schema: v.pipe(v.string(), v.email()) }), readPayload],
     ["an ArkType error", `"${secret}"`, json("s", { schema: type("string.email") }), readPayload],
   ])("%s does not leak the payload in events or error causes", async (_, payload, schema, handler) => {
-    expect(inspect(await statusAfter(payload, schema, handler), { depth: 9 })).not.toContain(secret);
+    expect(inspect(await outcomeOf(payload, schema, handler), { depth: 9 })).not.toContain(secret);
   });
 
-  test("omits the payload from the warning when JSON.parse() throws in a handler", async () => {
-    const { warnings } = await statusAfter(malformed, undefined, ({ text }) => JSON.parse(text()));
-    expect(warnings.map(({ message }) => message)).toEqual([
-      expect.stringMatching(/SyntaxError: invalid JSON; set "deadLetter"/),
-    ]);
+  test("omits the payload from the error's message when JSON.parse() throws in a handler", async () => {
+    const { error } = await outcomeOf(malformed, undefined, ({ text }) => JSON.parse(text()));
+    expect(error.message).toMatch(/SyntaxError: invalid JSON; to continue/);
   });
 
-  test("strips control characters from handler errors before emitting a warning", async () => {
-    const { warnings } = await statusAfter(`${red}a\n\u202eb`, undefined, ({ text }) =>
-      Promise.reject(new Error(text())),
-    );
-    expect(warnings.map(({ message }) => message)).toEqual([
-      expect.stringMatching(/Error: {2}\[31ma b; set "deadLetter"/),
-    ]);
+  test("strips control characters from a handler's error", async () => {
+    const { error } = await outcomeOf(`${red}a\n\u202eb`, undefined, ({ text }) => Promise.reject(new Error(text())));
+    expect(error.message).toMatch(/Error: {2}\[31ma b; to continue/);
   });
 });
 

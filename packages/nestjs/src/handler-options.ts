@@ -66,7 +66,7 @@ export function checkRunOptions(route: string, options: DanubeHandlerOptions): v
   check("concurrency", isAtLeast(1, concurrency), "an integer of at least 1");
   check("order", order === "key" || order === "partition" || order === "none", '"key", "partition" or "none"');
   check("retries", typeof retries === "function" || isAtLeast(0, retries), "a function or an integer of at least 0");
-  check("blockingRetries", blockingRetries === undefined || typeof blockingRetries === "boolean", "a boolean");
+  check("blockingRetries", typeof blockingRetries === "boolean", "a boolean");
   check("handlerTimeoutMs", isAtLeast(1, handlerTimeoutMs), "an integer of at least 1");
 }
 

@@ -59,7 +59,7 @@ export class Failures<T> {
   setAsideCount = 0;
   readonly #host: FailureHost<T>;
   readonly #nackCounts = new WeakMap<Delivery, number>();
-  readonly #deadLetterFailures = new WeakMap<Delivery, number>();
+  readonly #deadLetterFailures = new WeakMap<Delivery, { count: number; at: number }>();
 
   constructor(host: FailureHost<T>) {
     this.#host = host;
@@ -154,25 +154,35 @@ export class Failures<T> {
   /** Settles a message that has exhausted the retries of `run`, or else ends that run, so that no later one overtakes it. */
   async #giveUp(attempt: InFlightMessage<T>, error: unknown, run: RetryingRun): Promise<"settled" | "requeue"> {
     const { delivery } = attempt;
+    const { deadLetters } = this.#host.config;
     for (;;) {
       const disposal = await this.#dispose(attempt, error);
       if (disposal === "settled" || disposal === "interrupted" || delivery.isLost) {
         return disposal === "settled" ? "settled" : "requeue";
       }
-      // The count outlasts a run, because short runs would never reach the limit.
-      const failures = (this.#deadLetterFailures.get(delivery) ?? 0) + (disposal === "unwritten" ? 1 : 0);
-      this.#deadLetterFailures.set(delivery, failures);
-      if (disposal === "no destination" || failures === maxDeadLetterFailures) {
+      if (disposal === "no destination" || (disposal === "unwritten" && this.#isLastFailure(delivery))) {
         this.#deadLetterFailures.delete(delivery);
         this.setAsideCount++;
-        run.fail(setAsideError(delivery, error, disposal === "unwritten"));
+        run.fail(setAsideError(delivery, error, disposal === "unwritten" ? deadLetters : undefined));
         return "requeue";
       }
       if (!(await run.wait(deadLetterRetryMs))) {
         return "requeue";
       }
-      this.#host.config.deadLetters.forgetRejections();
+      deadLetters.forgetRejections();
     }
+  }
+
+  /** Counts a failed dead letter. Both the count and the interval outlast a run, which can be much shorter. */
+  #isLastFailure(delivery: Delivery): boolean {
+    const latest = this.#deadLetterFailures.get(delivery);
+    // A timer can fire slightly early.
+    if (latest && now() - latest.at < 0.9 * deadLetterRetryMs) {
+      return false;
+    }
+    const count = (latest?.count ?? 0) + 1;
+    this.#deadLetterFailures.set(delivery, { count, at: now() });
+    return count === maxDeadLetterFailures;
   }
 
   /** Reports the error to the message's requester, and dead-letters the message, or drops it where that is allowed. */
@@ -252,10 +262,13 @@ export class Failures<T> {
   }
 }
 
-function setAsideError(delivery: Delivery, cause: unknown, hasDeadLetterFailed: boolean): DanubeError {
+/** @param failed The destination, if its failures have ended the run. */
+function setAsideError(delivery: Delivery, cause: unknown, failed: { isExplicit: boolean } | undefined): DanubeError {
   const problem = `message ${publicId(delivery)} of ${delivery.source.topic} failed after ${delivery.attempts} attempt(s), and stays unacknowledged`;
-  const fix = hasDeadLetterFailed
-    ? `it could not be dead-lettered in ${maxDeadLetterFailures} attempts; fix "deadLetter", or the failure policy's topic`
-    : 'to continue after such a message, set "deadLetter" in subscribe()';
+  const option = 'to continue after such a message, set "deadLetter" in subscribe()';
+  const obstacle = failed?.isExplicit
+    ? 'fix "deadLetter"'
+    : `the failure policy could not be read, or its topic could not be written; ${option}`;
+  const fix = failed ? `it could not be dead-lettered in ${maxDeadLetterFailures} attempts; ${obstacle}` : option;
   return new DanubeError("HANDLER_FAILED", `${problem}: ${briefFailureText(cause)}; ${fix}`, { cause });
 }

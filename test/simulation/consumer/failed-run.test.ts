@@ -77,6 +77,54 @@ describe("without a destination", () => {
     expect(finished).toEqual(["slow"]);
   });
 
+  scenario("a run that waits for a long job reports its failure, and releases its other partitions", async (sim) => {
+    const { app, cluster, danube, worker } = await start(sim, { partitions: 2 });
+    const payments = await danube.subscribe(options);
+    await cluster.publish(`${topic}-part-0`, "long", { key: "l" });
+    await cluster.publish(`${topic}-part-0`, "bad", { key: "b" });
+    const running = payments.run(({ text }) => (text() === "bad" ? fail() : app.sleep(90_000)), { concurrency: 2 });
+    running.catch(() => {});
+    await sim.sleep(5_000);
+    await cluster.publish(`${topic}-part-1`, "other");
+    expect([danube.health(), app.warnings()]).toMatchObject([{ ready: false, live: true }, []]);
+    const healthy = await worker({}, {}, true);
+    await sim.sleep(1_000);
+    expect(healthy.handled).toEqual(["other"]);
+    await sim.sleep(30_000);
+    expect([danube.health().live, app.warnings("RUN_FAILED").length]).toEqual([true, 1]);
+    await expect(running).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+    await sim.sleep(25_000);
+    expect(danube.health().live).toBe(false);
+  });
+
+  scenario.each([
+    [false, 5],
+    [true, 13],
+  ])("repeated runs leave a redelivery (ManageTopic: %s)", async (sim, mayManage, deliveryCount) => {
+    const { cluster, danube, publish } = await start(sim, {}, { faults: "0.23" });
+    for (const rpc of mayManage ? [] : (["GetSubscriptionFailurePolicy", "DescribeTopic"] as const)) {
+      cluster.fault({ rpc, ...denied });
+    }
+    const payments = await danube.subscribe(options);
+    await publish("bad");
+    for (let i = 0; i < 12; i++) {
+      await expect(payments.run(fail)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+      await sim.sleep(15_000);
+    }
+    const counts: number[] = [];
+    await payments.run((message) => counts.push(message.deliveryCount), { limit: 1 });
+    expect(counts).toEqual([deliveryCount]);
+  });
+
+  scenario("the error says if the policy could not be read", async (sim) => {
+    const { cluster, worker, publish } = await start(sim);
+    cluster.fault({ rpc: "GetSubscriptionFailurePolicy", code: 13, times: 1_000 });
+    const service = await worker();
+    await publish("a-bad");
+    await service.running;
+    expect(String(service.outcome)).toMatch(/the failure policy could not be read.*set "deadLetter"/);
+  });
+
   scenario.each(types)("a %s replica that has rejected does not hold up the others", async (sim, type) => {
     const { worker, publish } = await start(sim);
     const fixed = type === "exclusive" ? await worker({ type }, {}, true) : undefined;
@@ -177,12 +225,18 @@ describe("a dead letter that cannot be written", () => {
     },
   );
 
-  scenario("counts its failures across short runs", async (sim) => {
+  scenario("counts its failures across short runs, at most one per interval", async (sim) => {
     const { worker, publish } = await start(sim);
     const service = await worker({ deadLetter: fail }, { retries: 0, forMs: 2_000 });
     await publish("a-bad");
-    const outcomes = [await service.running, await service.run(), await service.run(), await service.run()];
-    expect(outcomes).toMatchObject([...Array(3).fill({ reason: "time" }), { code: "HANDLER_FAILED" }]);
+    const startedAt = sim.now();
+    for (await service.running; !(service.outcome instanceof Object && "code" in service.outcome);) {
+      await service.run();
+    }
+    expect([service.outcome, Math.round((sim.now() - startedAt) / 1_000)]).toMatchObject([
+      { code: "HANDLER_FAILED" },
+      30,
+    ]);
   });
 
   scenario("counts a function that rethrows the handler's timeout", async (sim) => {

@@ -44,7 +44,7 @@ test.each<[string, (danube: Danube, signal: AbortSignal) => Promise<unknown>]>([
     "50 failing handlers",
     async (danube) => {
       const topic = "/default/wide";
-      const subscription = await danube.subscribe({ topic, subscription: "failing" });
+      const subscription = await danube.subscribe({ topic, subscription: "failing", deadLetter() {} });
       const { send } = await danube.createProducer({ topic });
       await Promise.all(Array.from({ length: 100 }, (_, i) => send("x", { key: `${i}` })));
       const fail = () => Promise.reject(new Error("away"));
