@@ -67,7 +67,7 @@ export async function ensureSubscriptions(
 export async function prefetchSubscriptions(
   cluster: Cluster,
   names: readonly string[],
-  subscriptions: readonly SubscriptionSpec[],
+  subscriptions: readonly string[],
   signal: AbortSignal,
 ): Promise<KnownSubscriptions> {
   const found = new Set<string>();
@@ -77,7 +77,7 @@ export async function prefetchSubscriptions(
       found.add(`${name} ${subscription}`);
     }
   }
-  await Promise.allSettled(names.flatMap((name) => subscriptions.map((spec) => find(name, spec.name))));
+  await Promise.allSettled(names.flatMap((name) => subscriptions.map((subscription) => find(name, subscription))));
   return (name, subscription) => found.has(`${name} ${subscription}`);
 }
 

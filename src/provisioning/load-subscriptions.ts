@@ -2,7 +2,9 @@
 // exported log and the broker's cache, and one that is loaded during the owner's first send skips that message
 // (`late-subscription-skips-backlog`).
 
+import { listSubscriptions } from "../../gen/danube_admin/danube_admin_wire.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { callOptionalAdmin } from "../cluster/operations/optional-admin.ts";
 import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
 import { isRefusal } from "../cluster/operations/subscription-queries.ts";
 import { listedNameOf } from "../cluster/operations/topic-admin.ts";
@@ -40,6 +42,11 @@ export interface LoadOptions {
   readonly isUnattended?: boolean;
   /** Called with the subscriptions that no consumer has loaded. */
   onUnattended?(names: readonly string[]): void;
+}
+
+/** Returns the names that the owner of a topic or partition lists, if the client may ask. Never rejects. */
+export async function listStored(cluster: Cluster, topic: string, signal: AbortSignal): Promise<string[] | undefined> {
+  return (await callOptionalAdmin(cluster, topic, listSubscriptions, { name: topic }, signal))?.subscriptions;
 }
 
 /** Returns the names of the listed and the stored subscriptions, and among them those that a producer looks after. */

@@ -8,24 +8,34 @@ import type { SubscriptionType } from "../wire/subscription-type.ts";
 import type { SubscriptionSpec } from "./ensure-subscription.ts";
 
 /**
- * The key under which a definition's consumer options keep its entries. A spread copies it. It is registered, because
+ * The key under which a definition's options keep its entries. A spread copies it. It is registered, because
  * frameworks bundle the package more than once.
  */
 export const definitionKey: unique symbol = /* @__PURE__ */ Symbol.for("@danube-messaging/client/definition");
 
-interface ConsumerOptions {
+interface DefinedOptions {
   readonly topic: string;
+  readonly [definitionKey]?: { readonly topic: string; readonly subscriptions: readonly SubscriptionSpec[] };
+}
+
+interface ConsumerOptions extends DefinedOptions {
   readonly subscription: string;
   readonly create?: { readonly subscriptions?: readonly SubscriptionSpec[] | undefined } | undefined;
-  readonly [definitionKey]?: { readonly topic: string; readonly subscriptions: readonly SubscriptionSpec[] };
+}
+
+/** Returns the entries of the definition that the options come from, unless they have been given another topic. */
+export function definedSubscriptions({
+  topic,
+  [definitionKey]: definition,
+}: DefinedOptions): readonly SubscriptionSpec[] {
+  return definition && definition.topic === parseTopic(topic) ? definition.subscriptions : [];
 }
 
 /** Returns the entries of a consumer's subscription in its definition and in `create`, which is not yet validated. */
 export function findOwnEntries(options: ConsumerOptions): SubscriptionSpec[] {
-  const { topic, subscription, create, [definitionKey]: definition } = options;
-  const defined = definition && definition.topic === parseTopic(topic) ? definition.subscriptions : [];
+  const { subscription, create } = options;
   const listed = Array.isArray(create?.subscriptions) ? create.subscriptions : [];
-  return [...defined, ...listed].filter((entry) => entry && entry.name === subscription);
+  return [...definedSubscriptions(options), ...listed].filter((entry) => entry && entry.name === subscription);
 }
 
 /** Throws a `TypeError` if a consumer contradicts one of its entries. */

@@ -1,5 +1,6 @@
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
+import { sleep } from "../../lib/timers.ts";
 import type { LogEntry } from "../consumers/stored-message.ts";
 import { brokerProducer } from "../topics/dead-letters.ts";
 import type { AdminServiceOptions } from "./cluster.ts";
@@ -9,6 +10,8 @@ const deadLetterAttributePattern =
   /^x-(original-(topic|subscription|topic-offset|producer-id|broker-addr)|poison-policy|delivery-attempt|failure-reason)$/;
 
 const seekPageSize = 1_000;
+/** The time after which a broker gives up a read. */
+const readLimitMs = 150;
 
 /** Registers the RPCs that read a topic's log. While the topic has no owner, a broker sees an empty log. */
 export function registerStoredMessages(router: ConnectRouter, options: AdminServiceOptions): void {
@@ -56,13 +59,19 @@ export function registerStoredMessages(router: ConnectRouter, options: AdminServ
   }
 
   router.rpc(method.peekMessages, ({ topic, startOffset, count }, context) =>
-    intercept("PeekMessages", context, () => ({
-      topic,
-      messages: read(topic, startOffset, Math.min(count || 1, 100)).map(({ offset, message }) => {
-        const { publishTime, producerName, payload, attributes, routingKey = "" } = message;
-        return { offset, publishTime, producerName, payload, attributes, routingKey };
-      }),
-    })),
+    intercept("PeekMessages", context, async () => {
+      const entries = read(topic, startOffset, Math.min(count || 1, 100));
+      if (entries.length === 0 && startOffset < broker.openLog(topic).length) {
+        await sleep(readLimitMs);
+      }
+      return {
+        topic,
+        messages: entries.map(({ offset, message }) => {
+          const { publishTime, producerName, payload, attributes, routingKey = "" } = message;
+          return { offset, publishTime, producerName, payload, attributes, routingKey };
+        }),
+      };
+    }),
   );
   router.rpc(method.getTopicTimeRange, ({ name: topic }, context) =>
     intercept("GetTopicTimeRange", context, () => {

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import type { ProducerOptions, SubscribeOptions, Subscription } from "../../../src/entries/main.ts";
+import type { Danube, ProducerOptions, SubscribeOptions, Subscription } from "../../../src/entries/main.ts";
 import type { BrokerFault, BrokerOptions } from "../../../src/entries/testing.ts";
 import { denied, type Fixture, failoverMs, setUp } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
@@ -22,7 +22,10 @@ interface RepairFixture extends Pick<Fixture, "cluster" | "admin"> {
   /** The texts that all consumers have handled since the latest failover. */
   handled: string[];
   publish(prefix: string, count: number): Promise<void>;
-  consume(more?: Partial<SubscribeOptions>, app?: Application): Promise<{ app: Application; orders: Subscription }>;
+  consume(
+    more?: Partial<SubscribeOptions>,
+    app?: Application,
+  ): Promise<{ app: Application; danube: Danube; orders: Subscription }>;
   produce(more?: Partial<ProducerOptions>, app?: Application): Promise<RunningProducer>;
   failOver(beforeLoad?: () => void): Promise<void>;
   failOverWithoutConsumer(count: number, more?: Partial<ProducerOptions>, app?: Application): Promise<RunningProducer>;
@@ -46,9 +49,10 @@ export async function start(sim: Simulation, exported: number, options: BrokerOp
   }
 
   async function consume(more: Partial<SubscribeOptions> = {}, app: Application = sim.spawn()) {
-    const orders = await app.connect().subscribe({ topic, subscription: "billing", ...more });
+    const danube = app.connect();
+    const orders = await danube.subscribe({ topic, subscription: "billing", ...more });
     void orders.run(({ text }) => void handled.push(text()));
-    return { app, orders };
+    return { app, danube, orders };
   }
 
   async function produce(more: Partial<ProducerOptions> = {}, app: Application = sim.spawn()) {

@@ -100,7 +100,7 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
   scenario("without ManageTopic, the report names the command that delivers the new messages", async (sim) => {
     const { admin, publish, consume, failOver, expectHandled, deny } = await start(sim, exported);
     const endRefusals = deny();
-    const { app } = await consume();
+    const { app, danube } = await consume();
     await publish("old", 30);
     await failOver();
     await sim.sleep(5_000);
@@ -113,7 +113,8 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
     }
     await admin.subscriptions.seek(topic, "billing", exported);
     await expectHandled(texts("new", 10));
-    expect(app.warnings("BACKLOG_SUSPECT").at(-1)?.message).not.toContain("seek");
+    expect(danube.status().stalls).toMatchObject([{ message: expect.not.stringContaining("seek") }]);
+    expect(app.warnings("BACKLOG_SUSPECT")).toHaveLength(1);
   });
 
   describe.each([
@@ -128,7 +129,7 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
       await consume();
       await expectHandled(texts("new", count));
       // The producer cannot tell that the consumer has handled the lost messages.
-      const advice = `lost messages: billing; republish the unhandled messages sent ${exported > 0 ? "from" : "up to"} `;
+      const advice = `missed messages: billing (${topic}); republish the unhandled messages sent ${exported > 0 ? "from" : "up to"} `;
       const report = { code: "BACKLOG_SUSPECT", message: expect.stringContaining(advice) };
       expect([seeks(), app.warnings()]).toMatchObject([1, [report]]);
     });

@@ -43,7 +43,10 @@ async function start(sim: Simulation, options: BrokerOptions, consumer: Partial<
   }
 
   function expectCovered(): void {
-    const [, from = "", to = ""] = /from (\S+Z) to (\S+Z)/.exec(reports().at(-1)?.message ?? "") ?? [];
+    expect(reports()).not.toEqual([]);
+    // Only the status has the end of a period that was open at the time of the warning.
+    const messages = [...danube.status().stalls, ...reports().toReversed()].map(({ message }) => message);
+    const [, from = "", to = ""] = /from (\S+Z) to (\S+Z)/.exec(messages.join()) ?? [];
     expect(unhandled.size).toBeGreaterThan(0);
     expect([...unhandled.values()].filter((at) => !(Date.parse(from) <= at && at <= Date.parse(to)))).toEqual([]);
   }
@@ -70,14 +73,14 @@ describe.each([false, true])("proxy: %s", (proxy) => {
       await crash(1);
       await sim.sleep(12_000);
       expect(reports()).toMatchObject([
-        { code: "BACKLOG_SUSPECT", message: expect.stringContaining("until delivery resumes") },
+        { code: "BACKLOG_SUSPECT", message: expect.stringContaining(`has lost the end of the log of ${topic};`) },
       ]);
       expect(danube.health()).toMatchObject({ ready: true, live: true });
 
       await sim.sleep(600_000);
       await publish(25);
       await sim.sleep(1_000);
-      expect(reports().map(({ code }) => code)).toEqual(["BACKLOG_SUSPECT", "BACKLOG_SUSPECT"]);
+      expect(reports().map(({ code }) => code)).toEqual(["BACKLOG_SUSPECT"]);
       expect(orders.status().missed).toBe(0);
       expectCovered();
     },
@@ -294,12 +297,12 @@ scenario.slow("the messages that an earlier move has exported are not counted as
 });
 
 scenario.slow.each([
-  ["a planned restart", 0, 0],
-  ["a crash", 1, 1],
-  ["a crash just after the active consumer's exit", 1, 2],
+  ["a planned restart", 0],
+  ["a crash", 1],
+  ["a crash just after the active consumer's exit", 1],
 ] as const)(
-  "after %s, a standby gives %i reports, and %i in total once it receives messages",
-  async (sim, event, first, total) => {
+  "after %s, a standby gives %i reports, and no further one once it receives messages",
+  async (sim, event, count) => {
     const { cluster, orders, publish, reports } = await start(
       sim,
       { faults: losesLog, failoverMs },
@@ -316,13 +319,13 @@ scenario.slow.each([
     denyManageTopic(cluster);
     await cluster.kill(1);
     await sim.sleep(60_000);
-    expect(reports()).toHaveLength(first);
+    expect(reports()).toHaveLength(count);
     await publish(40);
     await active.close();
     await sim.sleep(30_000);
     await publish(5);
     expect(orders.status().partitions[0]?.state).toBe("attached");
-    expect(reports()).toHaveLength(total);
+    expect(reports()).toHaveLength(count);
   },
 );
 
@@ -370,4 +373,62 @@ scenario.slow("the range covers an older message that the consumer has not handl
   await publish(40);
   await sim.sleep(1_000);
   expectCovered();
+});
+
+describe("one incident gives one report", () => {
+  const names = [0, 1, 2].map((partition) => `${topic}-part-${partition}`);
+
+  /** One client publishes, and consumes billing and mail. The consumer of audit is down. */
+  async function crashAll(sim: Simulation, mayManage: boolean) {
+    const { cluster, app, danube } = await setUp(sim, { brokers: 3, failoverMs, faults: losesLog });
+    const subscriptions = ["audit", "billing", "mail"].map((name) => ({ name }));
+    await cluster.createTopic(topic, { partitions: 3 });
+    for (const name of names) {
+      await cluster.moveTopic(name, 1);
+    }
+    const { send } = await danube.createProducer({ topic, subscriptions });
+    for (const subscription of ["billing", "mail"]) {
+      void (await danube.subscribe({ topic, subscription })).run(() => {});
+    }
+    const publish = () => Promise.all(Array.from({ length: 30 }, () => send("order")));
+    await publish();
+    await sim.sleep(11_000);
+    if (!mayManage) {
+      denyManageTopic(cluster);
+    }
+    await cluster.kill(1);
+    await publish();
+    const reports = () => app.warnings("BACKLOG_SUSPECT").map(({ message }) => message);
+    return { danube, publish, reports };
+  }
+
+  scenario("that lists the subscriptions and partitions, and says which logs are lost", async (sim) => {
+    const { publish, reports } = await crashAll(sim, true);
+    await sim.sleep(30_000);
+    await publish();
+    await sim.sleep(30_000);
+    const list = names.join(", ");
+    const facts = `a broker has failed, and has lost the end of the log of ${list}; these subscriptions may have missed messages: audit (${list}), billing (${list}), mail (${list}); republish`;
+    expect(reports()).toEqual([expect.stringContaining(facts)]);
+    expect(reports()[0]).toMatch(/from \S+Z to \S+Z$|up to \S+Z$/);
+  });
+
+  scenario("that lists the commands, and claims no proof, without ManageTopic", async (sim) => {
+    const { publish, reports } = await crashAll(sim, false);
+    await sim.sleep(30_000);
+    await publish();
+    await publish();
+    await sim.sleep(30_000);
+    expect(reports()).toEqual([
+      expect.stringMatching(/^a broker has failed, and may have lost.*until delivery resumes$/),
+    ]);
+    expect(reports()[0]?.match(/subscriptions seek \S+ (billing|mail) 0/g)).toHaveLength(6);
+  });
+
+  scenario("that close() brings forward", async (sim) => {
+    const { danube, reports } = await crashAll(sim, true);
+    expect(reports()).toEqual([]);
+    await danube.close();
+    expect(reports()).toHaveLength(1);
+  });
 });

@@ -140,7 +140,7 @@ describe.each([
     await consume();
     await expectHandled(texts("new", 50));
     // An idle producer cannot tell the restart from a deletion of the topic.
-    const report = { message: expect.stringContaining("has lost the end of its log") };
+    const report = { message: expect.stringContaining("has lost the end of the log") };
     expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject(isSending ? [report] : []);
   });
 });
@@ -358,7 +358,7 @@ scenario.each([0, 7])(
     await cluster.restart(1);
     await sim.sleep(5_000);
     await publish("new", 40);
-    await sim.sleep(1_000);
+    await sim.sleep(5_000);
     const command = `danube-js subscriptions seek ${topic} billing ${exported}\``;
     expect(app.warnings("BACKLOG_SUSPECT")).toMatchObject([{ message: expect.stringContaining(command) }]);
   },

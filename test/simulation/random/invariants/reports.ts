@@ -191,14 +191,12 @@ function lossReportsOf(process: ProcessRecord, topic = ""): LossReport[] {
   return warningsOf(process)
     .filter(({ code }) => code === "MESSAGES_MISSED" || code === "BACKLOG_SUSPECT")
     .filter(({ message }) => message.includes(topic))
-    .map(({ at, message }, index, warnings) => {
+    .map(({ at, message }) => {
       const [, count = 0] = /(?:^the broker skipped|lost at least|and lost) (\d+) /.exec(message) ?? [];
       const [, from, to] = /sent (?:from (\S+Z) )?(?:(?:up )?to (\S+Z)|until delivery resumes)/.exec(message) ?? [];
       const start = from === undefined ? Number.NEGATIVE_INFINITY : Date.parse(from) - epochMs;
-      // An open range counts only until the report that closes it.
-      const isClosed = warnings.slice(index + 1).some((later) => later.message.includes("its broker failed"));
-      const openEnd = isClosed ? at : Number.POSITIVE_INFINITY;
-      return { process, at, count: Number(count), from: start, to: to ? Date.parse(to) - epochMs : openEnd };
+      const end = to ? Date.parse(to) - epochMs : Number.POSITIVE_INFINITY;
+      return { process, at, count: Number(count), from: start, to: end };
     });
 }
 

@@ -1,0 +1,61 @@
+// Finds the cursors that a failover before a producer's start may have left ahead of the log. `CursorRepair` then looks
+// for proof around the first send. On a healthy topic, every subscription is loaded, which ends the search.
+
+import { ownerInvokerOf } from "../../admin/owner-invoker.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
+import { listedNameOf } from "../../cluster/operations/topic-admin.ts";
+import type { Arrival } from "../../cluster/routing/failovers.ts";
+import { attemptCheck, createCursorCalls, findExportAtEnd } from "../../provisioning/cursors/cursor-calls.ts";
+import { selectSubscriptions } from "../../provisioning/load-subscriptions.ts";
+import { findStoredType } from "../../provisioning/stored-type.ts";
+import type { ResolvedProducerOptions } from "../options.ts";
+
+/** The number of subscriptions that a starting producer asks about. If all of them are loaded, it suspects no others. */
+const maxProbes = 16;
+
+/** What a setup has found out about the subscriptions of a topic or partition while it created the producer. */
+interface Findings {
+  /** The names that the owner lists, if the client may ask. */
+  readonly stored: readonly string[] | undefined;
+  readonly loaded: readonly string[];
+}
+
+/** Records the suspects in `arrival`. Call it before the setup loads any subscription. Never rejects. */
+export async function noteSuspects(
+  cluster: Cluster,
+  arrival: Arrival,
+  { stored, loaded }: Findings,
+  { admin, subscriptions: listed = [], failoverHoldMs }: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { owner, kind } = arrival;
+  const calls = createCursorCalls(cluster, owner.topic, ownerInvokerOf(admin), signal);
+  const { names, loadable } = selectSubscriptions({ listed, stored });
+  // Without the list, only the `admin` option can find out more.
+  const existing = loadable.filter((name) => stored?.includes(name) ?? admin !== undefined);
+  const others = existing.filter((name) => !loaded.some((known) => listedNameOf(known) === name));
+  const answers = await Promise.all(others.slice(0, maxProbes).map((name) => calls.isLoaded(name).catch(() => {})));
+  if (!answers.includes(false)) {
+    const areAllLoaded = stored && loadable.length === names.length && others.every((_, i) => answers[i]);
+    if (areAllLoaded && kind === "first") {
+      arrival.loaded ??= "all";
+    }
+    return;
+  }
+  if (!(await attemptCheck(() => findExportAtEnd(calls), signal))) {
+    return;
+  }
+  const suspects = others.filter((_, i) => !answers[i]);
+  arrival.suspects = suspects;
+
+  /** A missing subscription cannot wait, because other producers may send first. */
+  async function mayPostpone(name: string): Promise<boolean> {
+    const type = await findStoredType(cluster, owner, name, { timeoutMs: optionalTimeoutMs(), signal });
+    return type !== undefined && type !== "missing";
+  }
+
+  const candidates = failoverHoldMs > 0 ? suspects.filter((name) => listed.some((spec) => spec.name === name)) : [];
+  const verdicts = await Promise.all(candidates.map(mayPostpone));
+  arrival.postponed = candidates.filter((_, i) => verdicts[i]);
+}
