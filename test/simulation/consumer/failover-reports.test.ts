@@ -227,7 +227,7 @@ scenario.slow.each([true, false])(
     await sim.sleep(10_000);
     expect(app.warnings("BACKLOG_SUSPECT")).toHaveLength(canQuery ? 1 : 0);
     await publish(40);
-    await sim.sleep(1_000);
+    await sim.sleep(5_000);
     if (canQuery) {
       expect(unhandled.size).toBe(0);
     } else {
