@@ -159,3 +159,22 @@ scenario("without ManageTopic, nothing changes, and nothing is reported", async 
   const calls = [cluster.calls("DescribeTopic"), cluster.calls("SetSubscriptionFailurePolicy")];
   expect([calls, app.warnings()]).toEqual([[1, 0], []]);
 });
+
+scenario.each([
+  ["repeats a failed call", "reliable", 2],
+  ["makes no call on a non-reliable topic", "non-reliable", 0],
+] as const)("a key-shared consumer without redeliveries %s", async (sim, _, dispatch, calls) => {
+  const { cluster, danube } = await setUp(sim);
+  await cluster.createTopic(topic, { dispatch });
+  void (await danube.subscribe({ ...encoder, type: "key-shared" })).run(() => {});
+  let earlierCalls = 0;
+  for (let i = 0; i < 24; i++) {
+    await cluster.publish(topic, "job", { key: "a" });
+    await sim.sleep(5_000);
+    if (i === 8) {
+      cluster.fault({ rpc: "DescribeTopic", drop: "request", times: 1 });
+      earlierCalls = cluster.calls("DescribeTopic");
+    }
+  }
+  expect(cluster.calls("DescribeTopic") - earlierCalls).toBe(calls);
+});

@@ -383,3 +383,17 @@ scenario("a dead letter of the broker passes the count on to nobody", async (sim
     false,
   ]);
 });
+
+scenario.each([
+  [2, "killed"],
+  [4, "running"],
+])("after %i crashes with a waiting message, a free replica ends up %s", async (sim, crashes, state) => {
+  const { admin, start, interrupt } = await withJobs(sim, ["slow", "fatal"]);
+  await admin.subscriptions.setFailurePolicy(topic, "workers", { maxRedeliveryCount: 100, backoffStrategy: "fixed" });
+  await interrupt(crashes, hang);
+  await start(run);
+  await sim.sleep(1_000);
+  const free = await start(run);
+  await sim.sleep(30_000);
+  expect(free.app.state).toBe(state);
+});
