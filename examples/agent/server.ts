@@ -26,7 +26,12 @@ function show(change: Shown): void {
   const job = { ...known.get(change.id), ...change };
   known.set(job.id, job);
   for (const page of pages) {
-    page.write(eventOf(job));
+    if (page.writableLength > 1_000_000) {
+      // The buffer of a browser that has stopped reading would grow without bound.
+      page.destroy();
+    } else {
+      page.write(eventOf(job));
+    }
   }
 }
 

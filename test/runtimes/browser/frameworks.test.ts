@@ -32,11 +32,11 @@ async function chat(args: string[], cwd?: string): Promise<void> {
     await page.getByRole("button").click({ noWaitAfter: true });
     await expect.poll(() => page.getByRole("listitem").allTextContents(), pollOptions).toContain(`<b>é ${i}`);
   }
-  for (const [i, { page, uncaught }] of both.entries()) {
+  for (const { page, uncaught } of both) {
     await expect.poll(() => page.getByRole("listitem").allTextContents(), pollOptions).toEqual(["<b>é 0", "<b>é 1"]);
     expect(uncaught).toEqual([]);
     await page.close();
-    await expect.poll(() => admin.subscriptions.list("/default/chat"), pollOptions).toHaveLength(1 - i);
+    expect(await admin.subscriptions.list("/default/chat")).toHaveLength(1);
   }
 }
 
