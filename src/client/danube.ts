@@ -75,6 +75,9 @@ export interface Danube {
    * Creates a requester for request/reply messaging. Consumers of the topic respond with `message.reply`. A requester
    * keeps the process alive until it is closed.
    *
+   * Create it once and reuse it, because the broker keeps memory for the name of every reply subscription until it
+   * restarts. In Cloudflare Workers, keep it in a Durable Object.
+   *
    * Rejects with the same errors as `createProducer` and `subscribe`.
    *
    * @example

@@ -14,6 +14,8 @@ declare function handle(message: import("@danube-messaging/client").Message): Pr
 declare function insert(rows: readonly { id: string; order: unknown }[]): Promise<void>;
 declare function isDatabaseDown(error: unknown): boolean;
 declare function isRejectedRow(error: unknown): boolean;
+/** The handler of server-sent events in docs/consuming.md. */
+declare function chatEvents(request: Pick<Request, "method" | "signal">): Promise<Response>;
 declare const brokers: string[];
 declare const token: string;
 
@@ -32,7 +34,11 @@ declare module "cloudflare:workers" {
   export const env: {
     DANUBE_URL: string;
     OWNERS: { get(key: string): Promise<string | null>; put(key: string, value: string): Promise<void> };
+    PRICES: { getByName(name: string): { priceOf(sku: string): Promise<string> } };
   };
+  export class DurableObject {
+    protected readonly ctx: { id: { toString(): string }; abort(reason?: string): void };
+  }
   export function waitUntil(promise: Promise<unknown>): void;
 }
 
