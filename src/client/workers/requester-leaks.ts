@@ -60,7 +60,7 @@ export function startLeakCheck(events: Pick<EventLog, "warn">): () => void {
     }
     if (missed.length * closedPerLeak > closedCount) {
       const problem = `Worker requests ended without closing their requesters of ${missed.at(-1)?.topic}, and each left a reply subscription on the broker`;
-      events.warn("NOT_CLOSED", `${problem}; declare the requester with "await using", or await its close()`);
+      events.warn("NOT_CLOSED", `${problem}; keep one requester in a Durable Object`);
     }
     closedCount = 0;
     for (const heartbeat of missed) {

@@ -27,7 +27,7 @@ export function bindToRequest(
       if (isSameRequest()) {
         return requester.request(payload, requestOptions);
       }
-      const message = `the requester of ${topic} belongs to another Worker request; create one in each request with "await using"`;
+      const message = `the requester of ${topic} belongs to another Worker request; keep it in a Durable Object`;
       return Promise.reject(new DanubeError("CLOSED", message, { outcome: "not-sent" }));
     };
 
