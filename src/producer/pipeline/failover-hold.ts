@@ -14,6 +14,9 @@ export interface HeldSender {
   closeAt(): number;
 }
 
+/** Releases that are due within this time of each other happen together, because each one scans the whole schedule. */
+const resolutionMs = 10;
+
 /**
  * Delays the messages of a partition after a change of owner. Consumers are still in their backoff when the producer
  * finds the new owner, and brokers can lose the messages that they accept before the subscriptions are loaded.
@@ -30,8 +33,10 @@ export class FailoverHold {
   readonly #held = new Map<QueueEntry, AbortController>();
   /** The sequence number up to which messages have been released early. */
   #releasedUpTo = 0;
-  /** Cancels the scheduled releases, which would otherwise outlast a hold that ends early. */
-  readonly #cancelTimers: (() => void)[] = [];
+  /** When each urgent message is released. A full queue has no memory to spare for a timer or a signal per message. */
+  readonly #schedule = new Map<QueueEntry, number>();
+  /** The timer for the earliest release. */
+  #timer: { readonly dueAt: number; cancel(): void } | undefined;
 
   /** @param allowance The number of messages that may be sent before the hold takes effect. */
   constructor(failover: Failover, sender: HeldSender, endsAt: number, allowance = 0) {
@@ -61,12 +66,10 @@ export class FailoverHold {
     this.#endsAt = Math.min(this.#endsAt, time);
     if (this.isExpired()) {
       this.#release(Number.POSITIVE_INFINITY);
-      for (const cancel of this.#cancelTimers.splice(0)) {
-        cancel();
-      }
+      this.#releaseDue();
     } else {
       for (const entry of this.#held.keys()) {
-        this.#releaseLater(entry, this.#endsAt);
+        this.#releaseBy(entry, this.#endsAt);
       }
     }
   }
@@ -78,7 +81,7 @@ export class FailoverHold {
   /** Resolves when a message that is ready to be sent has been released, or has failed. */
   async wait(entry: QueueEntry): Promise<void> {
     const ms = this.#releaseAt(entry, 0) - now();
-    if (ms > 0 && entry.message.fields.sequence > this.#releasedUpTo && !this.admit()) {
+    if (ms > 0 && !this.#isReleased(entry) && !this.admit()) {
       const controller = new AbortController();
       const stopListening = onAbort(entry.signal, () => controller.abort());
       this.#held.set(entry, controller);
@@ -95,28 +98,66 @@ export class FailoverHold {
   scheduleRelease(entry: QueueEntry, messagesAhead: number): void {
     const releaseAt = this.#releaseAt(entry, messagesAhead);
     if (releaseAt < this.#endsAt) {
-      this.#releaseLater(entry, releaseAt);
+      this.#releaseBy(entry, releaseAt);
     }
   }
 
   /** Like `scheduleRelease`, for all pending messages. `queued` are those that wait for their turn, in any order. */
   scheduleReleases(queued: readonly QueueEntry[]): void {
-    const bySequence = (a: QueueEntry, b: QueueEntry) => a.message.fields.sequence - b.message.fields.sequence;
+    // The newest overdue message releases all older ones, which then need no place in the schedule.
+    const newestFirst = queued.toSorted((a, b) => b.message.fields.sequence - a.message.fields.sequence);
+    for (const [i, entry] of newestFirst.entries()) {
+      this.scheduleRelease(entry, this.#sender.concurrency + queued.length - 1 - i);
+    }
     for (const entry of this.#held.keys()) {
       this.scheduleRelease(entry, 0);
     }
-    for (const [i, entry] of queued.toSorted(bySequence).entries()) {
-      this.scheduleRelease(entry, this.#sender.concurrency + i);
+  }
+
+  #releaseBy(entry: QueueEntry, time: number): void {
+    if (!entry.isPending || this.#isReleased(entry)) {
+      return;
+    }
+    if (time <= now()) {
+      this.#release(entry.message.fields.sequence);
+    } else {
+      this.#schedule.set(entry, Math.min(time, this.#schedule.get(entry) ?? time));
+      this.#wakeBy(time);
     }
   }
 
-  #releaseLater(entry: QueueEntry, time: number): void {
-    const cancel = delay(
-      () => entry.isPending && this.#release(entry.message.fields.sequence),
-      Math.max(0, time - now()),
-    );
-    this.#cancelTimers.push(cancel);
-    onAbort(entry.signal, cancel);
+  #wakeBy(dueAt: number): void {
+    if (dueAt < (this.#timer?.dueAt ?? Number.POSITIVE_INFINITY)) {
+      this.#timer?.cancel();
+      this.#timer = { dueAt, cancel: delay(() => this.#releaseDue(), Math.max(0, dueAt - now())) };
+    }
+  }
+
+  /** Releases the messages that are due, forgets those that no longer wait, and sets the timer for the others. */
+  #releaseDue(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    const dueBy = now() + resolutionMs;
+    let newestDue = 0;
+    for (const [entry, time] of this.#schedule) {
+      if (entry.isPending && time <= dueBy) {
+        newestDue = Math.max(newestDue, entry.message.fields.sequence);
+      }
+    }
+    this.#release(newestDue);
+    let nextAt = Number.POSITIVE_INFINITY;
+    for (const [entry, time] of this.#schedule) {
+      if (!entry.isPending || this.#isReleased(entry)) {
+        this.#schedule.delete(entry);
+      } else {
+        nextAt = Math.min(nextAt, time);
+      }
+    }
+    this.#wakeBy(nextAt);
+  }
+
+  #isReleased({ message }: QueueEntry): boolean {
+    return message.fields.sequence <= this.#releasedUpTo;
   }
 
   #releaseAt({ deadline, limitMs }: QueueEntry, messagesAhead: number): number {
