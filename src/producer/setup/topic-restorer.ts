@@ -52,6 +52,13 @@ class TopicRestorer implements Restorer {
     return create !== false && (Boolean(create) || this.#producers.partitions > 0 || this.#subscriptions().length > 0);
   }
 
+  warnOfRecreation(): void {
+    const { context, options } = this.#origin;
+    const isReliable = firstRegistered(this.#producers).dispatch() === "reliable";
+    const message = describeRecreation(options.topic, isReliable, this.#subscriptions());
+    context.cluster.events.warn("TOPIC_MISSING", message);
+  }
+
   async restore(partition: TopicProducer, signal: AbortSignal, hasCreated = false): Promise<void> {
     const { context, options } = this.#origin;
     const { partitions, all } = this.#producers;
@@ -80,13 +87,8 @@ class TopicRestorer implements Restorer {
   }
 
   async #restore(absence: TopicAbsence, signal: AbortSignal): Promise<void> {
-    const { context, options } = this.#origin;
-    const subscriptions = this.#subscriptions();
-    if (!absence.names && subscriptions.length > 0) {
-      const problem = `${options.topic} was deleted or lost, together with its messages`;
-      const action = `restoring it with its subscriptions (${subscriptions.join(", ")})`;
-      const risk = "messages that other clients send meanwhile may be lost, so stop producers before deleting a topic";
-      context.cluster.events.warn("TOPIC_MISSING", `${problem}; ${action}; ${risk}`);
+    if (!absence.names) {
+      this.warnOfRecreation();
     }
     await this.#waitUntilQuiet(absence, signal);
     signal.throwIfAborted();
@@ -133,6 +135,17 @@ class TopicRestorer implements Restorer {
   #subscriptions(): readonly string[] {
     return this.#origin.options.subscriptions?.map(({ name }) => name) ?? [];
   }
+}
+
+function describeRecreation(topic: string, isReliable: boolean, subscriptions: readonly string[]): string {
+  const advice = "stop producers before deleting a topic";
+  if (!isReliable) {
+    return `${topic} was deleted or lost; recreating it; its consumers miss the messages that are sent before they have subscribed again, so ${advice}`;
+  }
+  const problem = `${topic} was deleted or lost, together with its messages`;
+  return subscriptions.length > 0
+    ? `${problem}; restoring it with its subscriptions (${subscriptions.join(", ")}); messages that other clients send meanwhile may be lost, so ${advice}`
+    : `${problem} and subscriptions; recreating it without subscriptions; each one misses the messages that are sent before it exists again, so list them in the producer, and ${advice}`;
 }
 
 /** Brokers delete the partitions in order, and remove each from the list before they delete its other metadata. */

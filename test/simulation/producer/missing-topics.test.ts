@@ -120,11 +120,11 @@ describe("a deleted topic", () => {
     return { ...fixture, send };
   }
 
-  scenario("gets the adopted partitions and dispatch back, without a warning", async (sim) => {
+  scenario("gets the adopted partitions and dispatch back, with a warning", async (sim) => {
     const { app, cluster, send } = await deleteUnder(sim, { topic });
     await send("a");
     expect(partsOf(cluster).map(({ dispatch }) => dispatch)).toEqual(["reliable", "reliable", "reliable"]);
-    expect(codesOf(app)).toEqual([]);
+    expect(codesOf(app)).toEqual(["TOPIC_MISSING"]);
   });
 
   scenario.slow("is restored after a second, once for all partitions", async (sim) => {
@@ -256,6 +256,87 @@ describe("a deleted topic", () => {
       expect(await retained(sim)).toEqual(settings === options ? ["a"] : []);
     },
   );
+});
+
+describe("a producer without subscriptions", () => {
+  const rows = pairwise({
+    brokers: [3, 1],
+    partitions: [undefined, 3],
+    dispatch: ["reliable", "non-reliable"] as const,
+    isCached: [false, true],
+  });
+
+  scenario.each(rows)("warns once for each deletion: %j", async (sim, { brokers, partitions, dispatch, isCached }) => {
+    const { app, admin } = await setUp(sim, { brokers });
+    const store = new Map<string, string>();
+    const cache = app.modules.cacheIn({ get: (key) => store.get(key), put: (key, value) => store.set(key, value) });
+    const create = () => app.connect(isCached ? { cache } : {}).createProducer({ topic, partitions, dispatch });
+    await create();
+    const { send } = await create();
+    const message = expect.stringMatching(dispatch === "reliable" ? /without subscriptions/ : /; recreating it; /);
+    for (const deletions of [0, 1, 2]) {
+      await Promise.all(six.map((text) => send(text)));
+      expect(app.warnings()).toMatchObject(Array(deletions).fill({ code: "TOPIC_MISSING", message }));
+      await admin.topics.delete(topic);
+    }
+  });
+
+  scenario("warns once if the recreation is retried", async (sim) => {
+    const { app, cluster, danube, admin } = await setUp(sim);
+    const { send } = await danube.createProducer({ topic });
+    await admin.topics.delete(topic);
+    cluster.fault({ rpc: "CreateProducer", code: 14, times: 2 });
+    await send("a");
+    expect(codesOf(app)).toEqual(["TOPIC_MISSING"]);
+  });
+
+  scenario("warns if the topic is deleted between its lookup and its registration", async (sim) => {
+    const { app, cluster, danube, admin } = await setUp(sim, { brokers: 3 });
+    await cluster.createTopic(topic);
+    const { send } = await danube.createProducer({ topic });
+    await cluster.moveTopic(topic, (ownerOf(cluster, topic) + 1) % 3);
+    cluster.fault({ rpc: "CreateProducer", delayMs: 3_000, times: 1 });
+    const sending = send("a");
+    await sim.sleep(500);
+    await admin.topics.delete(topic);
+    await sending;
+    expect(codesOf(app)).toEqual(["TOPIC_MISSING"]);
+  });
+
+  scenario("warns if the topic that another producer of its client has recreated is deleted again", async (sim) => {
+    const { app, danube, admin } = await setUp(sim);
+    const producers = [
+      await danube.createProducer({ topic, name: "a" }),
+      await danube.createProducer({ topic, name: "b" }),
+    ];
+    for (const { send } of producers) {
+      await admin.topics.delete(topic);
+      await send("a");
+    }
+    expect(codesOf(app)).toEqual(["TOPIC_MISSING", "TOPIC_MISSING"]);
+  });
+
+  scenario.each([3, 1])("does not warn of a new topic, a move or a restart on %i brokers", async (sim, brokers) => {
+    const { app, cluster, danube } = await setUp(sim, { brokers });
+    const { send } = await danube.createProducer({ topic });
+    await send("a");
+    if (brokers > 1) {
+      await cluster.moveTopic(topic, (ownerOf(cluster, topic) + 1) % brokers);
+      await send("b");
+    }
+    await cluster.restart(ownerOf(cluster, topic));
+    await send("c");
+    expect(codesOf(app)).toEqual([]);
+  });
+
+  scenario("does not warn if it may not recreate the topic", async (sim) => {
+    const { app, cluster, danube, admin } = await setUp(sim);
+    await cluster.createTopic(topic);
+    const { send } = await danube.createProducer({ topic, create: false });
+    await admin.topics.delete(topic);
+    await expect(send("a")).rejects.toMatchObject({ code: "TOPIC_NOT_FOUND" });
+    expect(codesOf(app)).toEqual([]);
+  });
 });
 
 scenario.each([undefined, 3])("a restored topic has its intent (partitions: %s)", async (sim, partitions) => {
