@@ -7,6 +7,8 @@ import type { TopicRecord } from "../state/metadata.ts";
 export interface AdminCluster {
   /** Lists the running brokers. */
   brokers(): { index: number; url: string; adminUrl: string }[];
+  /** Whether the brokers listen on all interfaces. */
+  readonly listensEverywhere: boolean;
   /** Returns the index of the leader, if a broker is running. */
   leader(): number | undefined;
   /** Indexes of the drained brokers, which are not assigned any topics. */

@@ -1,7 +1,7 @@
 // Which broker answers an admin request.
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { ClusterMetadata } from "../state/metadata.ts";
-import type { AdminServiceOptions } from "./cluster.ts";
+import type { AdminCluster, AdminServiceOptions } from "./cluster.ts";
 
 /** Throws a redirect if another broker owns the topic. While it has no owner, every broker answers. */
 export function checkOwner(options: AdminServiceOptions, topic: string): void {
@@ -41,8 +41,18 @@ export function checkExists(metadata: ClusterMetadata, topic: string): void {
   }
 }
 
+/** Returns a broker's listen address. The advertised host replaces only a wildcard. */
+function redirectUrlOf(cluster: AdminCluster, brokerIndex: number): string | undefined {
+  const broker = cluster.brokers().find(({ index }) => index === brokerIndex);
+  if (!broker || !cluster.listensEverywhere) {
+    return broker?.adminUrl;
+  }
+  const { protocol, port } = new URL(broker.adminUrl);
+  return `${protocol}//${new URL(broker.url).hostname}:${port}`;
+}
+
 function redirectError({ cluster }: AdminServiceOptions, subject: string, brokerIndex: number): ConnectError {
-  const url = cluster.brokers().find(({ index }) => index === brokerIndex)?.adminUrl;
+  const url = redirectUrlOf(cluster, brokerIndex);
   const fact = `${subject} is served by broker ${brokerIndex}`;
   return url === undefined
     ? new ConnectError(`${fact}, which has no registered admin endpoint`, Code.FailedPrecondition)
