@@ -11,9 +11,9 @@ import { BrokerAdmin, type BrokerInfo, EmptySchema } from "../../gen/danube_admi
 import { createCredentials, toTokenProvider } from "../cluster/auth/credentials.ts";
 import { isTokenFailure } from "../cluster/auth/token-failure.ts";
 import { createBrokerClient } from "../cluster/connections/broker-client.ts";
-import { directTarget } from "../cluster/connections/connection-pool.ts";
+import { directTarget, type Target } from "../cluster/connections/connection-pool.ts";
 import { upgradeAdvice } from "../cluster/connections/old-brokers.ts";
-import { createAddressResolver } from "../cluster/routing/address-resolver.ts";
+import { type AdvertisedAddress, createAddressResolver } from "../cluster/routing/address-resolver.ts";
 import { closedError, DanubeError } from "../errors.ts";
 import { createEventLog } from "../events.ts";
 import { unlessAborted } from "../lib/abort.ts";
@@ -25,13 +25,10 @@ import { createSweeper, sleep } from "../lib/timers.ts";
 import type { CreateTransport } from "../transport/broker-transport.ts";
 import { isStatusFailure } from "../transport/call-failure.ts";
 import type { RpcInvoker, RpcMethod } from "../wire/rpc.ts";
-import { classifyAdminError, hasErrorCode, redirectOf } from "./errors.ts";
+import { classifyAdminError, hasErrorCode } from "./errors.ts";
 import type { ResolvedAdminOptions } from "./options.ts";
 
-/** Calls one broker with `invoke`, which follows no redirect. */
-type Attempt<T> = (invoke: RpcInvoker, broker: { url: string; isRedirected: boolean }) => Promise<T>;
-
-/** Sends requests to the admin API. Calls reject with a `DanubeError`. */
+/** Sends requests to the admin API. Calls reject with a `DanubeError`, and follow no redirect; see owners.ts. */
 export interface AdminCalls {
   /** Makes a unary call. `resource` is the name of the affected resource, for use in error messages. */
   call<I extends DescMessage, O extends DescMessage>(
@@ -39,22 +36,23 @@ export interface AdminCalls {
     request: MessageInitShape<I>,
     resource: string,
   ): Promise<MessageShape<O>>;
-  /** Returns a function that makes unary calls with the client's `RpcMethod` descriptors. */
-  createInvoker(resource: string): RpcInvoker;
   /**
-   * Runs `attempt` against the broker at `url`, or else at a configured one, and again at each broker that a rejected
-   * call redirects to. `call` and `createInvoker` do this for a single request.
+   * Returns a function that makes unary calls with the client's `RpcMethod` descriptors.
+   *
+   * @param target The broker to call. Default: a configured one.
    */
-  followRedirects<T>(resource: string, url: string | undefined, attempt: Attempt<T>): Promise<T>;
-  /** Returns the URL for an address that a broker advertises. */
-  urlOf(address: string, resource: string): string;
+  createInvoker(resource: string, target?: Target): RpcInvoker;
+  /** Returns the broker that calls go to by default. */
+  selectTarget(): Promise<Target>;
+  /** Returns the target for an address from a lookup. `source` has advertised it, and defaults to a configured broker. */
+  targetOf(address: AdvertisedAddress, resource: string, source?: Target): Target;
+  /** Returns the target for the listen address that `source` has specified in a redirect. */
+  redirectTargetOf(address: string, resource: string, source: Target): Target;
   close(): Promise<void>;
 }
 
 /** Interval between checks for idle connections, in milliseconds. */
 const sweepIntervalMs = 60_000;
-/** One is enough unless the topic is moving. More could be a cycle of brokers that disagree. */
-const maxRedirects = 3;
 
 export function createAdminCalls(options: ResolvedAdminOptions, createTransport: CreateTransport): AdminCalls {
   const { urls, tls, proxy, token, allowInsecure, mapBrokerUrl, timeoutMs } = options;
@@ -86,19 +84,21 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
   /** The cluster's brokers as last listed. They are tried if no configured URL responds. */
   let members: readonly BrokerInfo[] = [];
 
-  async function call<I, O>(rpc: RpcMethod<I, O>, request: I, resource: string, url: string): Promise<O> {
+  async function call<I, O>(rpc: RpcMethod<I, O>, request: I, resource: string, target: Target): Promise<O> {
     const { signal } = closing;
     try {
       const limits = { timeoutMs, signal, mayCreateTopic: rpc.name === "CreateTopic" };
-      const attempt = () => brokers.unary(directTarget(url), rpc, request, limits);
+      const attempt = () => brokers.unary(target, rpc, request, limits);
       return await unlessAborted(retryTokenFailures(attempt, timeoutMs, signal), signal);
     } catch (reason) {
       throw signal.aborted ? closedError("the admin client") : classifyAdminError(rpc.name, reason, resource).error;
     }
   }
 
-  const listBrokers = async (url: string) =>
-    (await call(toRpcMethod(BrokerAdmin.method.listBrokers), create(EmptySchema), "the cluster", url)).brokers;
+  async function listBrokers(url: string): Promise<BrokerInfo[]> {
+    const rpc = toRpcMethod(BrokerAdmin.method.listBrokers);
+    return (await call(rpc, create(EmptySchema), "the cluster", directTarget(url))).brokers;
+  }
 
   /**
    * Returns the first configured URL that serves the admin API. The probe is a read-only request, because retrying a
@@ -127,7 +127,7 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
 
   /** Returns a listed broker's URL if it still belongs to the cluster. Its address may have been reused. */
   async function confirmMember({ brokerId, brokerAddr }: BrokerInfo): Promise<string> {
-    const url = resolveAddress(brokerAddr, urls[0] as string, "the cluster");
+    const { url } = resolveDirect(brokerAddr, "the cluster");
     const listed = await listBrokers(url);
     if (!listed.some((broker) => broker.brokerId === brokerId)) {
       throw new Error(`${url} belongs to another cluster`);
@@ -144,9 +144,11 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
     return selectedUrl;
   }
 
-  function createDirectInvoker(resource: string, url: string): RpcInvoker {
-    return (rpc, request) =>
-      call(rpc, request, resource, url).catch((error: DanubeError) => {
+  const selectTarget = async (): Promise<Target> => directTarget(await getUrl());
+
+  function createInvoker(resource: string, target?: Target): RpcInvoker {
+    return async (rpc, request) =>
+      call(rpc, request, resource, target ?? (await selectTarget())).catch((error: DanubeError) => {
         // The broker may be down, so the next call selects one again.
         if (!isStatusFailure(error.cause)) {
           selectedUrl = undefined;
@@ -155,40 +157,39 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
       });
   }
 
-  /** Resolves an address that the broker at `sourceUrl` has advertised. */
-  function resolveAddress(address: string, sourceUrl: string, resource: string): string {
-    // Brokers report the scheme of their client port. Without it, the address gets that of its source, so TLS is
-    // never downgraded.
-    const advertised = { connectUrl: address.replace(/^\w+:\/\//, ""), brokerUrl: "", proxy: false };
+  function resolve(address: AdvertisedAddress, resource: string, source = directTarget(urls[0] as string)): Target {
     try {
-      return addresses.targetOf(advertised, "redirect", directTarget(sourceUrl)).url;
+      return addresses.targetOf(address, "redirect", source);
     } catch (reason) {
       throw classifyAdminError("Routing", reason, resource).error;
     }
   }
 
-  const followRedirects: AdminCalls["followRedirects"] = async (resource, firstUrl, attempt) => {
-    let url = firstUrl ?? (await getUrl());
-    for (let redirects = 0; ; redirects++) {
-      try {
-        return await attempt(createDirectInvoker(resource, url), { url, isRedirected: redirects > 0 });
-      } catch (error) {
-        const address = redirectOf(error);
-        if (address === undefined || redirects === maxRedirects) {
-          throw error;
-        }
-        url = resolveAddress(address, url, resource);
-      }
-    }
-  };
+  function resolveDirect(address: string, resource: string, source?: Target): Target {
+    // Brokers report the scheme of their client port. Without it, the address gets that of its source, so TLS is
+    // never downgraded.
+    return resolve({ connectUrl: withoutScheme(address), brokerUrl: "", proxy: false }, resource, source);
+  }
 
-  const createInvoker: AdminCalls["createInvoker"] = (resource) => (rpc, request) =>
-    followRedirects(resource, undefined, (invoke) => invoke(rpc, request));
+  function targetOf(address: AdvertisedAddress, resource: string, source?: Target): Target {
+    // A proxy may block the admin API, so a client that was pointed past it stays on the brokers' own addresses.
+    const bypassesProxy = [address.brokerUrl, ...members.map(({ brokerAddr }) => brokerAddr)].some(isConfigured);
+    if (address.proxy && bypassesProxy) {
+      return resolveDirect(address.brokerUrl, resource, source);
+    }
+    // A proxy may use TLS even if the source does not, so only a plaintext scheme gives way to that of the source.
+    return resolve({ ...address, connectUrl: address.connectUrl.replace(/^http:\/\//, "") }, resource, source);
+  }
+
+  function isConfigured(address: string): boolean {
+    return urls.some((url) => withoutScheme(url) === withoutScheme(address));
+  }
 
   return {
-    followRedirects,
     createInvoker,
-    urlOf: (address, resource) => resolveAddress(address, urls[0] as string, resource),
+    selectTarget,
+    targetOf,
+    redirectTargetOf: resolveDirect,
     call: (method, request, resource) => createInvoker(resource)(toRpcMethod(method), create(method.input, request)),
     async close() {
       // A token function may have to store a rotated refresh token before the process exits.
@@ -202,6 +203,10 @@ export function createAdminCalls(options: ResolvedAdminOptions, createTransport:
       sweeper.close();
     },
   };
+}
+
+function withoutScheme(address: string): string {
+  return address.replace(/^\w+:\/\//, "");
 }
 
 function noAdminApiError(url: string, { cause }: DanubeError): DanubeError {

@@ -73,6 +73,13 @@ export function redirectOf(error: unknown): string | undefined {
   return isDanubeError(error) ? detailsOf(error.cause).redirectUrl : undefined;
 }
 
+/** Throws `error` unless it reports that another broker owns the topic. */
+export function ignoreRedirect(error: unknown): void {
+  if (!matchesBrokerMessage(error, redirectPattern)) {
+    throw error;
+  }
+}
+
 /** Returns a rejection handler that resolves with `fallback` if the caller lacks a permission. */
 export function ifDenied<T>(fallback: T): (error: unknown) => T {
   return (error) => {

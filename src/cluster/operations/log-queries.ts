@@ -21,7 +21,7 @@ export function opensLog({ name }: { name: string }): boolean {
 }
 
 /** Whether the broker has loaded the topic. Rejects if the topic has no owner. */
-export async function hasLoaded(query: RpcInvoker, topic: string): Promise<boolean> {
+async function hasLoaded(query: RpcInvoker, topic: string): Promise<boolean> {
   return (await query(topicLookup, { topic })).responseType === LookupType.Connect;
 }
 

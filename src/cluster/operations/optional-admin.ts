@@ -4,17 +4,19 @@ import { DanubeError } from "../../errors.ts";
 import type { RpcInvoker, RpcMethod } from "../../wire/rpc.ts";
 import type { Cluster } from "../cluster.ts";
 import { Refusals } from "../errors/refusals.ts";
+import type { AdvertisedAddress } from "../routing/address-resolver.ts";
+import type { Owner } from "../routing/ownership.ts";
 import { checkLoaded, opensLog } from "./log-queries.ts";
 import { awaitOptional, optionalTimeoutMs } from "./optional-query.ts";
 
 /** Returns a function that calls a topic's owner, starting at its advertised `address` if that is given. */
-export type OwnerInvoker = (topic: string, address?: string) => RpcInvoker;
+export type OwnerInvoker = (topic: string, address?: AdvertisedAddress) => RpcInvoker;
 
 export interface AdminRoute {
   /** Calls the owner through the `admin` option. Default: the messaging connection to the last known owner. */
   readonly admin?: OwnerInvoker | undefined;
   /** The broker at which `admin` starts. */
-  readonly address?: string | undefined;
+  readonly owner?: Owner | undefined;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -36,9 +38,9 @@ export function refusalsOf(cluster: Cluster, admin: OwnerInvoker | undefined): R
  * and rejects with `PERMISSION_DENIED`.
  */
 export function createOptionalInvoker(cluster: Cluster, topicName: string, route: AdminRoute): RpcInvoker {
-  const { admin, address, timeoutMs = optionalTimeoutMs(), signal } = route;
+  const { admin, owner, timeoutMs = optionalTimeoutMs(), signal } = route;
   const refusals = refusalsOf(cluster, admin);
-  const viaAdmin = admin?.(topicName, address);
+  const viaAdmin = admin?.(topicName, owner && addressOf(owner));
 
   const callDirectly: RpcInvoker = async (rpc, request) => {
     const target = cluster.ownership.latest(topicName)?.target;
@@ -68,6 +70,11 @@ export function createOptionalInvoker(cluster: Cluster, topicName: string, route
     }
     throw new DanubeError("PERMISSION_DENIED", `${rpc.name} is not allowed for ${topicName}`, { cause });
   };
+}
+
+/** Returns the address as the lookup has reported it, because an admin client has its own `mapBrokerUrl`. */
+function addressOf({ brokerUrl, target: { advertised, behindProxy } }: Owner): AdvertisedAddress {
+  return { brokerUrl, connectUrl: advertised ?? brokerUrl, proxy: behindProxy !== undefined };
 }
 
 /** Makes one such call over the messaging connection. Never rejects: resolves with `undefined` after any failure. */

@@ -61,10 +61,7 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
   function targetOf(address: AdvertisedAddress, type: "connect" | "redirect", queriedBroker: Target): Target {
     const { connectUrl, proxy } = address;
     if (gateway) {
-      return {
-        url: queriedBroker.url,
-        behindProxy: toRoutingHeader(advertisedNameOf(address, queriedBroker.url), queriedBroker.url),
-      };
+      return routeThrough(queriedBroker.url, address);
     }
     if (proxy) {
       const url = resolveDialUrl(queriedBroker.url, connectUrl);
@@ -111,6 +108,11 @@ export function createAddressResolver(options: AddressResolverOptions): AddressR
     markReachable: (address) => setBounded(reachable, address, true, maxKnownTargets),
     wasReachable: (address) => reachable.has(address),
   };
+}
+
+/** Returns the target that reaches an advertised broker through the proxy at `url`. Throws like `targetOf`. */
+export function routeThrough(url: string, address: AdvertisedAddress): Target {
+  return { url, behindProxy: toRoutingHeader(advertisedNameOf(address, url), url) };
 }
 
 function isSecure(url: string): boolean {

@@ -1,23 +1,29 @@
 // The address of a redirect is untrusted input. test/simulation/admin/redirects.test.ts covers the routing.
-import { expect, onTestFinished, test } from "vitest";
-import { TopicAdmin } from "../../../gen/danube_admin/danube_admin_pb.ts";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { getTopicTimeRange } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import { createAdminCalls } from "../../../src/admin/calls.ts";
 import { resolveAdminOptions } from "../../../src/admin/options.ts";
+import { ownerOf } from "../../../src/admin/owners.ts";
 import { redact } from "../../../src/cluster/errors/redact.ts";
 import type { AdminOptions } from "../../../src/entries/admin.ts";
+import type { BrokerOptions } from "../../../src/entries/testing.ts";
 import { detailsOf } from "../../../src/lib/error-details.ts";
 import { CallFailure } from "../../../src/transport/call-failure.ts";
 import { selectTransport } from "../../../src/transport/select-transport.ts";
 import { nodeTransports } from "../../../src/transport/tables/node.ts";
 import { createFixture } from "../../support/fixture.ts";
+import { denied } from "../../support/helpers.ts";
 
 const topic = "/default/orders";
 
 /** Reads a topic of broker 1 through broker 0, which is known as `url`. Both are dialed in plaintext, on loopback. */
-async function readThrough(options: AdminOptions) {
-  const { broker } = await createFixture({ brokers: 2 });
+async function readThrough(options: AdminOptions, mayLookUp: boolean, brokerOptions: BrokerOptions = {}) {
+  const { broker } = await createFixture({ brokers: 2, ...brokerOptions });
   await broker.createTopic(topic);
   await broker.moveTopic(topic, 1);
+  if (!mayLookUp) {
+    broker.fault({ rpc: "TopicLookup", ...denied });
+  }
   const [first, owner] = broker.urls as [string, string];
   const resolved = resolveAdminOptions(options);
   const create = selectTransport({ ...resolved, transport: "auto" }, nodeTransports);
@@ -27,27 +33,37 @@ async function readThrough(options: AdminOptions) {
     return create(url === options.url ? first : owner, transportOptions);
   });
   onTestFinished(() => calls.close());
-  const error = await calls.call(TopicAdmin.method.getTopicTimeRange, { name: topic }, topic).then(
-    () => undefined,
-    (reason) => reason,
-  );
+  const error = await ownerOf(calls, topic)
+    .invoke(getTopicTimeRange, { name: topic })
+    .then(
+      () => undefined,
+      (reason) => reason,
+    );
   return { error, dialed, owner, ownerCalls: broker.calls("GetTopicTimeRange", 1) };
 }
 
-test("a redirect to a plaintext URL is followed with TLS", async () => {
-  const url = "https://danube.example:6650";
-  const { error, dialed, owner } = await readThrough({ url });
-  expect([error, dialed]).toEqual([undefined, [url, owner.replace("http:", "https:")]]);
+describe.each([true, false])("with Lookup: %s", (mayLookUp) => {
+  test("a redirect to a plaintext URL is followed with TLS", async () => {
+    const url = "https://danube.example:6650";
+    const { error, dialed, owner } = await readThrough({ url }, mayLookUp);
+    expect([error, dialed]).toEqual([undefined, [url, owner.replace("http:", "https:")]]);
+  });
+
+  test.each<[string, Partial<AdminOptions>]>([
+    ["downgrades TLS", { url: "https://danube.example:6650" }],
+    ["sends the token to a remote host in plaintext", { url: "http://127.0.0.1:16650", token: "secret-token" }],
+  ])("a redirect is refused if its mapping %s", async (_, options) => {
+    const mapBrokerUrl = () => "http://owner.example:6650";
+    const { error, ownerCalls } = await readThrough({ url: "", mapBrokerUrl, ...options }, mayLookUp);
+    expect(error).toMatchObject({ retryable: false, message: expect.stringContaining("allowInsecure") });
+    expect(ownerCalls).toBe(0);
+  });
 });
 
-test.each<[string, Partial<AdminOptions>]>([
-  ["downgrades TLS", { url: "https://danube.example:6650" }],
-  ["sends the token to a remote host in plaintext", { url: "http://127.0.0.1:16650", token: "secret-token" }],
-])("a redirect is refused if its mapping %s", async (_, options) => {
-  const mapBrokerUrl = () => "http://owner.example:6650";
-  const { error, ownerCalls } = await readThrough({ url: "", mapBrokerUrl, ...options });
-  expect(error).toMatchObject({ retryable: false, message: expect.stringContaining("allowInsecure") });
-  expect(ownerCalls).toBe(0);
+test("a proxy that advertises TLS is called with TLS", async () => {
+  const [url, connectUrl] = ["http://danube.example:6650", "https://proxy.example:8443"];
+  const { error, dialed } = await readThrough({ url }, true, { connectUrl });
+  expect([error, dialed]).toEqual([undefined, [url, connectUrl]]);
 });
 
 test.each([
