@@ -27,16 +27,18 @@ interface WorkerOptions extends RunOptions, Pick<SubscribeOptions, "name"> {
 async function startQueue(sim: Simulation, { broker, policy, ...topicOptions }: QueueOptions = {}) {
   const cluster = await sim.startCluster(broker);
   const operator = sim.spawn();
-  // The producer of an existing topic would look for its subscriptions with a Nack, which these tests count.
   const producer = await operator.connect().createProducer({ topic, dispatch: "reliable", ...topicOptions });
   const admin = operator.connectAdmin();
   await (policy && admin.subscriptions.setFailurePolicy(topic, subscription, policy));
   const started: string[] = [];
   const finished: string[] = [];
+  let startProbes = 0;
 
   async function startWorker({ app = sim.spawn(), name, hasAdmin, ...options }: WorkerOptions = {}) {
     const extra = hasAdmin ? { admin: app.connectAdmin() } : {};
+    const earlier = cluster.calls("Nack");
     const jobs = await app.connect().subscribe({ topic, subscription, name, ...extra });
+    startProbes += cluster.calls("Nack") - earlier;
     const own: string[] = [];
     const run = () =>
       jobs.run(async ({ text }, { signal, checkpoint }) => {
@@ -66,6 +68,8 @@ async function startQueue(sim: Simulation, { broker, policy, ...topicOptions }: 
     finished,
     startWorker,
     send,
+    /** Leaves out those with which a starting consumer asks whether its subscription is loaded. */
+    nacks: () => cluster.calls("Nack") - startProbes,
     /** Gives a worker its long jobs, and then starts a free one. */
     async occupy(options: WorkerOptions = {}, longJobs = ["long 60"]) {
       const busy = await startWorker(options);
@@ -163,42 +167,42 @@ scenario.each<[string, QueueOptions]>([
   ["a long redelivery delay", { policy: { baseRedeliveryDelayMs: 1_001 } }],
   ["a non-reliable topic", { dispatch: "non-reliable" }],
 ])("nothing is handed back with %s", async (sim, _, options) => {
-  const { cluster, occupy, send, finish, connectedCount } = await startQueue(sim, options);
+  const { occupy, send, finish, connectedCount, nacks } = await startQueue(sim, options);
   await occupy({}, ["long 15"]);
   await send(...numbered(30));
   await sim.sleep(10_000);
-  expect([cluster.calls("Nack"), await connectedCount()]).toEqual([0, 2]);
+  expect([nacks(), await connectedCount()]).toEqual([0, 2]);
   await finish(31);
 });
 
 scenario("a policy that is tightened during the pause stops the hand-back", async (sim) => {
-  const { cluster, admin, occupy, send, finish } = await startQueue(sim);
+  const { admin, occupy, send, finish, nacks } = await startQueue(sim);
   await occupy({}, ["long 15"]);
   await send(...numbered(30));
-  await sim.eventually(() => expect(cluster.calls("Nack")).toBeGreaterThan(1), shortWaitMs);
+  await sim.eventually(() => expect(nacks()).toBeGreaterThan(1), shortWaitMs);
   await sim.sleep(100);
   await admin.subscriptions.setFailurePolicy(topic, subscription, { baseRedeliveryDelayMs: 30_000 });
-  const nacks = cluster.calls("Nack");
+  const earlier = nacks();
   await finish(31, 20_000);
-  expect(cluster.calls("Nack")).toBe(nacks);
+  expect(nacks()).toBe(earlier);
 });
 
 scenario.each(["GetSubscriptionFailurePolicy", "ExplainConsumerStall", "Nack"] as const)(
   "a replica that may not call %s keeps its stream and its messages, and asks once",
   async (sim, rpc) => {
-    const { cluster, occupy, send, finish, expectNoRepeats } = await startQueue(sim);
+    const { cluster, occupy, send, finish, expectNoRepeats, nacks } = await startQueue(sim);
     cluster.fault({ rpc, ...denied });
     const { busy } = await occupy({}, ["long 15"]);
     await send(...numbered(30));
     await finish(31, 16_000);
     expectNoRepeats();
-    expect(cluster.calls(rpc)).toBeLessThanOrEqual(2);
+    expect(rpc === "Nack" ? nacks() : cluster.calls(rpc)).toBeLessThanOrEqual(2);
     expect([cluster.calls("Subscribe"), busy.app.warnings()]).toEqual([2, []]);
   },
 );
 
 scenario("a lone consumer keeps its order, although expired messages leave gaps", async (sim) => {
-  const { cluster, producer, startWorker, started, finish } = await startQueue(sim);
+  const { producer, startWorker, started, finish, nacks } = await startQueue(sim);
   const first = await startWorker();
   await first.jobs.close();
   for (const job of numbered(8)) {
@@ -208,7 +212,7 @@ scenario("a lone consumer keeps its order, although expired messages leave gaps"
   await sim.sleep(500);
   await startWorker();
   await finish(8, 17_000);
-  expect([started, cluster.calls("Nack")]).toEqual([numbered(8), 0]);
+  expect([started, nacks()]).toEqual([numbered(8), 0]);
 });
 
 // Each partition deals its first message to the same replica.
@@ -282,7 +286,7 @@ scenario.each([
   [2, 360_000],
 ])("with %d redeliveries, the successors of a replica finish its window within %d ms", async (sim, count, ms) => {
   const policy = { maxRedeliveryCount: count, poisonPolicy: "drop" } as const;
-  const { cluster, first, startWorker, finish, expectNoRepeats } = await hoardJobs(sim, { policy });
+  const { first, startWorker, finish, expectNoRepeats } = await hoardJobs(sim, { policy });
   await first.jobs.close();
   for (let i = 0; i < 4; i++) {
     await startWorker();
@@ -291,7 +295,7 @@ scenario.each([
   await finish(120, ms);
   expectNoRepeats();
   // The first Nack is only a probe.
-  expect(cluster.calls("Nack") > 10).toBe(count === 3);
+  expect(nacks() > 10).toBe(count === 3);
 });
 
 scenario("a replica that has paused for a keyless job serves keys once it is alone", async (sim) => {
@@ -312,14 +316,14 @@ scenario("a replica that has paused for a keyless job serves keys once it is alo
 });
 
 scenario("a replica with free slots keeps the messages that wait for their key", async (sim) => {
-  const { cluster, producer, startWorker, finish } = await startQueue(sim);
+  const { producer, startWorker, finish, nacks } = await startQueue(sim);
   await startWorker({ concurrency: 4 });
   for (const job of numbered(4)) {
     await producer.send(`${job} 3`, { key: "customer" });
   }
   await startWorker();
   await finish(4, 13_000);
-  expect(cluster.calls("Nack")).toBe(0);
+  expect(nacks()).toBe(0);
 });
 
 scenario("a message that waits for a retry keeps its attempts", async (sim) => {
@@ -476,10 +480,10 @@ scenario.each([
 });
 
 scenario("a message whose Nack has failed returns when its consumer resumes", async (sim) => {
-  const { cluster, occupy, send, finish, expectNoRepeats } = await startQueue(sim);
+  const { cluster, occupy, send, finish, expectNoRepeats, nacks } = await startQueue(sim);
   await occupy({}, ["long 10"]);
   await send(...numbered(30));
-  await sim.eventually(() => expect(cluster.calls("Nack")).toBe(1), shortWaitMs);
+  await sim.eventually(() => expect(nacks()).toBe(1), shortWaitMs);
   await sim.sleep(20);
   cluster.fault({ rpc: "Nack", code: 13, times: 2 });
   await finish(31, 12_000);
@@ -494,10 +498,10 @@ scenario("close() does not let a slow Nack hit the delivery to another replica",
   await cluster.createTopic(deadLetterTopic);
   const { busy } = await queue.occupy({}, ["long 10"]);
   await send("a 2", "b 2");
-  await sim.eventually(() => expect(cluster.calls("Nack")).toBe(1), shortWaitMs);
+  await sim.eventually(() => expect(nacks()).toBe(1), shortWaitMs);
   await sim.sleep(20);
   cluster.fault({ rpc: "Nack", delayMs: 300 });
-  await sim.eventually(() => expect(cluster.calls("Nack")).toBe(2), shortWaitMs);
+  await sim.eventually(() => expect(nacks()).toBe(2), shortWaitMs);
   await busy.jobs.close({ timeoutMs: 0 });
   await queue.finish(3, 20_000);
   expect(cluster.messages(deadLetterTopic)).toEqual([]);
