@@ -6,7 +6,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
 import { listedNameOf } from "../../cluster/operations/topic-admin.ts";
 import type { Arrival } from "../../cluster/routing/failovers.ts";
-import { attemptCheck, createCursorCalls, findExportAtEnd } from "../../provisioning/cursors/cursor-calls.ts";
+import { attemptCheck, createCursorCalls, findExportAtEnd, isRecent } from "../../provisioning/cursors/cursor-calls.ts";
 import { selectSubscriptions } from "../../provisioning/load-subscriptions.ts";
 import { findStoredType } from "../../provisioning/stored-type.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
@@ -43,7 +43,8 @@ export async function noteSuspects(
     }
     return;
   }
-  if (!(await attemptCheck(() => findExportAtEnd(calls), signal))) {
+  const exported = await attemptCheck(() => findExportAtEnd(calls), signal);
+  if (!exported) {
     return;
   }
   const suspects = others.filter((_, i) => !answers[i]);
@@ -55,7 +56,11 @@ export async function noteSuspects(
     return type !== undefined && type !== "missing";
   }
 
-  const candidates = failoverHoldMs > 0 ? suspects.filter((name) => listed.some((spec) => spec.name === name)) : [];
+  // A recent export is that of a handover, after which no consumer checks its cursor.
+  const candidates =
+    failoverHoldMs > 0 && !isRecent(exported)
+      ? suspects.filter((name) => listed.some((spec) => spec.name === name))
+      : [];
   const verdicts = await Promise.all(candidates.map(mayPostpone));
   arrival.postponed = candidates.filter((_, i) => verdicts[i]);
 }

@@ -8,7 +8,7 @@ import { numbered, subscriber } from "../../support/grpc-consumers.ts";
 import { allBugs, connectGrpc, denied, failoverMs, ownerOf, setUp } from "../fixture.ts";
 import type { Application } from "../harness/process.ts";
 import { scenario } from "../harness/scenario.ts";
-import type { Simulation } from "../harness/simulation.ts";
+import type { SimulatedCluster, Simulation } from "../harness/simulation.ts";
 
 // SUBSCRIPTION_STALLED: each cause with its fix, and healthy subscriptions that look alike.
 
@@ -387,19 +387,27 @@ describe("no stall is reported", () => {
 });
 
 describe("the queries", () => {
+  /** Returns a function that counts the queries from now on, and thus leaves out the check of a starting consumer. */
+  function countQueries(cluster: SimulatedCluster): () => number {
+    const earlier = cluster.calls("ExplainConsumerStall");
+    return () => cluster.calls("ExplainConsumerStall") - earlier;
+  }
+
   scenario.slow("of an idle subscription become rare", async (sim) => {
     const { cluster, consume } = await start(sim);
     await consume();
+    const queries = countQueries(cluster);
     await sim.sleep(14_000);
-    expect(cluster.calls("ExplainConsumerStall")).toBe(0);
+    expect(queries()).toBe(0);
     await sim.sleep(1_030_000);
     // After 15, 75, 195, 435, 735 and 1,035 s.
-    expect([cluster.calls("ExplainConsumerStall"), cluster.calls("GetTopicTimeRange")]).toEqual([6, 0]);
+    expect([queries(), cluster.calls("GetTopicTimeRange")]).toEqual([6, 0]);
   });
 
   scenario("of a quiet topic are a minute apart, and a busy one has none", async (sim) => {
     const { cluster, consume, publish } = await start(sim);
     await consume();
+    const queries = countQueries(cluster);
     for (const [gapMs, calls] of [
       [10_000, 0],
       [20_000, 4],
@@ -408,17 +416,18 @@ describe("the queries", () => {
         await publish(1);
         await sim.sleep(gapMs);
       }
-      expect(cluster.calls("ExplainConsumerStall")).toBe(calls);
+      expect(queries()).toBe(calls);
     }
   });
 
   scenario.slow("of many subscriptions take turns", async (sim) => {
     const { cluster, consume } = await start(sim);
     await Promise.all(numbered(100).map((subscription) => consume({ subscription })));
+    const queries = countQueries(cluster);
     await sim.sleep(25_000);
-    expect(cluster.calls("ExplainConsumerStall")).toBeLessThanOrEqual(44);
+    expect(queries()).toBeLessThanOrEqual(44);
     await sim.sleep(20_000);
-    expect(cluster.calls("ExplainConsumerStall")).toBe(100);
+    expect(queries()).toBe(100);
   });
 
   scenario.each([false, true])(
@@ -427,11 +436,12 @@ describe("the queries", () => {
       const { cluster, app, admin, hideLog, consume, causes } = await start(sim);
       await hideLog();
       await consume(hasAdmin ? { admin } : {});
+      const queries = countQueries(cluster);
       const allow = cluster.fault({ rpc: "ExplainConsumerStall", ...denied });
       await sim.sleep(16_000);
-      const calls = cluster.calls("ExplainConsumerStall");
+      const calls = queries();
       await sim.sleep(250_000);
-      expect([cluster.calls("ExplainConsumerStall"), app.warnings()]).toEqual([5 * calls, []]);
+      expect([queries(), app.warnings()]).toEqual([5 * calls, []]);
       allow();
       await sim.until(() => causes().length > 0, 66_000);
     },

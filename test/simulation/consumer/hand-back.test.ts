@@ -286,7 +286,7 @@ scenario.each([
   [2, 360_000],
 ])("with %d redeliveries, the successors of a replica finish its window within %d ms", async (sim, count, ms) => {
   const policy = { maxRedeliveryCount: count, poisonPolicy: "drop" } as const;
-  const { first, startWorker, finish, expectNoRepeats } = await hoardJobs(sim, { policy });
+  const { first, startWorker, finish, expectNoRepeats, nacks } = await hoardJobs(sim, { policy });
   await first.jobs.close();
   for (let i = 0; i < 4; i++) {
     await startWorker();
@@ -494,7 +494,7 @@ scenario("close() does not let a slow Nack hit the delivery to another replica",
   const deadLetterTopic = "/default/dead";
   const policy = { maxRedeliveryCount: 1, poisonPolicy: "dead-letter", deadLetterTopic } as const;
   const queue = await startQueue(sim, { policy });
-  const { cluster, send } = queue;
+  const { cluster, send, nacks } = queue;
   await cluster.createTopic(deadLetterTopic);
   const { busy } = await queue.occupy({}, ["long 10"]);
   await send("a 2", "b 2");

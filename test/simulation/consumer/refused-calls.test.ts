@@ -94,7 +94,8 @@ scenario("a busy replica hands back messages once a proxy allows Nack", async (s
   const free = await sim.spawn().connect().subscribe(workers);
   void free.run(() => {});
   await sim.sleep(30_000);
-  expect([cluster.calls("Nack"), free.status().handled]).toEqual([1, 0]);
+  // Each consumer also makes one at its start.
+  expect([cluster.calls("Nack"), free.status().handled]).toEqual([2 + 1, 0]);
   allow();
   await sim.sleep(50_000);
   expect(free.status().handled).toBe(7);

@@ -187,8 +187,9 @@ scenario("a subscription whose consumer has stopped reading delays a producer on
 
 scenario("a slow Nack does not hide that a subscription is missing", async (sim) => {
   const { cluster, danube } = await existingTopic(sim);
-  cluster.fault({ rpc: "Nack", delayMs: 2_000, times: always });
+  const endDelay = cluster.fault({ rpc: "Nack", delayMs: 2_000, times: always });
   await (await danube.createProducer(listing())).send("order");
+  endDelay();
   await expectToReceive(sim, "shared", ["order"]);
 });
 
