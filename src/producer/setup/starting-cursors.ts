@@ -6,13 +6,28 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
 import { listedNameOf } from "../../cluster/operations/topic-admin.ts";
 import type { Arrival } from "../../cluster/routing/failovers.ts";
-import { attemptCheck, createCursorCalls, findExportAtEnd, isRecent } from "../../provisioning/cursors/cursor-calls.ts";
+import { now } from "../../lib/time.ts";
+import { timeLimit } from "../../lib/timeout.ts";
+import { sleep } from "../../lib/timers.ts";
+import {
+  attemptCheck,
+  type CursorCalls,
+  createCursorCalls,
+  findExportAtEnd,
+  isRecent,
+} from "../../provisioning/cursors/cursor-calls.ts";
+import { seekToCut } from "../../provisioning/cursors/cut-log.ts";
+import { ensureSubscriptions } from "../../provisioning/ensure-subscriptions.ts";
 import { selectSubscriptions } from "../../provisioning/load-subscriptions.ts";
 import { findStoredType } from "../../provisioning/stored-type.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 
 /** The number of subscriptions that a starting producer asks about. If all of them are loaded, it suspects no others. */
 const maxProbes = 16;
+/** Producers that start together make their first sends well within this time. */
+const firstSendWaitMs = 1_000;
+const pollMs = 50;
+const maxLoadMs = 10_000;
 
 /** What a setup has found out about the subscriptions of a topic or partition while it created the producer. */
 interface Findings {
@@ -26,9 +41,10 @@ export async function noteSuspects(
   cluster: Cluster,
   arrival: Arrival,
   { stored, loaded }: Findings,
-  { admin, subscriptions: listed = [], failoverHoldMs }: ResolvedProducerOptions,
+  options: ResolvedProducerOptions,
   signal: AbortSignal,
 ): Promise<void> {
+  const { admin, subscriptions: listed = [], failoverHoldMs } = options;
   const { owner, kind } = arrival;
   const calls = createCursorCalls(cluster, owner.topic, ownerInvokerOf(admin), signal);
   const { names, loadable } = selectSubscriptions({ listed, stored });
@@ -56,11 +72,38 @@ export async function noteSuspects(
     return type !== undefined && type !== "missing";
   }
 
-  // A recent export is that of a handover, after which no consumer checks its cursor.
+  // A consumer does not check the cursor of a loaded subscription. A recent export, however, is that of a handover.
   const candidates =
     failoverHoldMs > 0 && !isRecent(exported)
       ? suspects.filter((name) => listed.some((spec) => spec.name === name))
       : [];
   const verdicts = await Promise.all(candidates.map(mayPostpone));
-  arrival.postponed = candidates.filter((_, i) => verdicts[i]);
+  if (verdicts.includes(true)) {
+    arrival.postponed = candidates.filter((_, i) => verdicts[i]);
+    cluster.brokers.keepOpenUntil(loadUnlessSending(cluster, arrival, options));
+  }
+}
+
+/** Repairs and loads the postponed subscriptions if no send does, because other clients may send too. Never rejects. */
+async function loadUnlessSending(
+  cluster: Cluster,
+  arrival: Arrival,
+  { admin, subscriptions: listed = [] }: ResolvedProducerOptions,
+): Promise<void> {
+  const { topic } = arrival.owner;
+  const { signal, end } = timeLimit(maxLoadMs, cluster.closed);
+  // An arrival holds only plain data, so it cannot signal the first send.
+  for (const dueAt = now() + firstSendWaitMs; arrival.postponed && now() < dueAt && !signal.aborted;) {
+    await sleep(pollMs, signal);
+  }
+  const cursorCalls = createCursorCalls(cluster, topic, ownerInvokerOf(admin), signal);
+  const calls: CursorCalls = {
+    ...cursorCalls,
+    // A send that starts meanwhile takes over.
+    isLoaded: async (name) => (await cursorCalls.isLoaded(name)) || !arrival.postponed,
+  };
+  const specs = listed.filter(({ name }) => arrival.postponed?.includes(name));
+  await Promise.all(specs.map(({ name }) => attemptCheck(() => seekToCut(calls, name), signal)));
+  await ensureSubscriptions(cluster, [topic], specs, { isNew: () => false, signal }).catch(() => {});
+  end();
 }

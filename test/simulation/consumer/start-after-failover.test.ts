@@ -98,6 +98,34 @@ describe.each([0, 7])("with %i exported messages", (exported) => {
   });
 });
 
+scenario.each(["stays open", "closes"])(
+  "a producer that sends nothing and %s repairs and loads its list",
+  async (sim, end) => {
+    const lateFaults = [...faults, "late-subscription-skips-backlog" as const];
+    const { consume, publish, expectHandled } = await startAfterFailover(sim, 7, { faults: lateFaults });
+    const danube = sim.spawn().connect();
+    await danube.createProducer({ topic, subscriptions: [billing] });
+    await (end === "closes" ? danube.close() : sim.sleep(1_500));
+    await publish("new", 1_100);
+    await consume();
+    await expectHandled(texts("new", 1_100));
+  },
+);
+
+scenario.each([0, 1_050, 1_150, 1_250, 1_350, 1_450])("a first send after %i ms is delivered", async (sim, ms) => {
+  const { cluster, consume, produce, expectHandled, seeks } = await start(sim, 7, { faults: "0.23" });
+  await (await consume()).orders.close();
+  await cluster.moveTopic(topic, 2);
+  await sim.sleep(20_000);
+  const { send } = await produce({ subscriptions: [billing] }, sim.spawn({ rttMs: 50 }));
+  await sim.sleep(ms);
+  await send("new", 1);
+  await sim.sleep(5_000);
+  expect(seeks()).toBe(ms < 1_300 ? 0 : 1);
+  await consume();
+  await expectHandled(["new 0"]);
+});
+
 scenario("a listed subscription is created although a longer name begins like it", async (sim) => {
   const { admin, consume, produce, failOver } = await start(sim, 7);
   await (await consume({ subscription: "audit/eu" })).orders.close();
