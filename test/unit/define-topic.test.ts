@@ -29,7 +29,7 @@ test("gives producers and consumers the same settings", () => {
 
 test("with create: false, nothing creates the topic or lists its subscriptions", () => {
   const { producer, consumers } = defineTopic({ topic, schema, partitions: 3, subscriptions, create: false });
-  expect(producer).toEqual({ topic, schema, dispatch: "reliable", partitions: 3, create: false });
+  expect(producer).toEqual({ topic, schema, dispatch: "reliable", partitions: 3, create: false, ...entries });
   expect(consumers.mail).toEqual({ topic, schema, subscription: "mail", type: "exclusive", ...entries });
 });
 

@@ -2,7 +2,7 @@
 
 import { describe, expect } from "vitest";
 import type { Danube } from "../../../src/entries/main.ts";
-import { denied, setUp } from "../fixture.ts";
+import { setUp } from "../fixture.ts";
 import { scenario } from "../harness/scenario.ts";
 import type { Simulation } from "../harness/simulation.ts";
 import { audit, billing, faults, start, texts, topic } from "./cursor-repair-fixture.ts";
@@ -212,20 +212,20 @@ describe("the cost of a healthy start", () => {
     return Math.round((sim.now() - startedAt) / rttMs);
   }
 
+  // These include the TCP handshake. The check of the cursors accounts for 0, 0, 1 and 2.
   scenario.each([
-    ["a definition", 0],
-    ["a definition with create: false", 0],
-    ["no list", 1],
-  ])("a producer with %s pays %i round trips", async (sim, kind, extra) => {
-    const { app, cluster, danube } = await setUp(sim);
-    const subscriptions = [billing, { name: "audit/eu" }];
-    await danube.createProducer({ topic, subscriptions: kind === "no list" ? [billing] : subscriptions });
+    ["a definition", 4],
+    ["a definition with create: false", 5],
+    ["only its dispatch", 5],
+    ["no options", 7],
+  ] as const)("a producer with %s sends after %i round trips", async (sim, kind, count) => {
+    const { app, danube } = await setUp(sim);
+    const isDefined = kind.startsWith("a definition");
+    const subscriptions = isDefined ? [billing, { name: "audit/eu" }] : [billing];
+    await danube.createProducer({ topic, subscriptions });
     const { producer } = app.modules.defineTopic({ topic, subscriptions, create: kind === "a definition" });
-    const publish = async (danube: Danube) =>
-      (await danube.createProducer(kind === "no list" ? { topic } : producer)).send("x");
-    const withCheck = await roundTripsOf(sim, publish);
-    cluster.fault({ rpc: "ListSubscriptions", ...denied });
-    expect(withCheck - (await roundTripsOf(sim, publish))).toBe(extra);
+    const options = isDefined ? producer : { topic, dispatch: kind === "no options" ? undefined : producer.dispatch };
+    expect(await roundTripsOf(sim, async (danube) => (await danube.createProducer(options)).send("x"))).toBe(count);
   });
 
   scenario.each(["ListSubscriptions", "Nack"] as const)("a broker that ignores %s fails no start", async (sim, rpc) => {

@@ -64,6 +64,7 @@ describe("resolveProducerOptions", () => {
       schema: defaultSchema,
       partitions: undefined,
       grow: false,
+      expectedSubscriptions: [],
       route: expect.any(Function),
       dispatch: undefined,
       defaultTtlMs: undefined,
@@ -103,7 +104,10 @@ describe("resolveProducerOptions", () => {
       sendTimeoutMs: 5,
       signal,
     } as const;
-    expect(resolveProducerOptions(Object.freeze({ ...options }), defaults)).toEqual(options);
+    expect(resolveProducerOptions(Object.freeze({ ...options }), defaults)).toEqual({
+      ...options,
+      expectedSubscriptions: [],
+    });
   });
 
   test.each([
