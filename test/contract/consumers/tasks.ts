@@ -1,5 +1,5 @@
 import { take, textsOf } from "../../support/collect.ts";
-import { equal } from "../assert.ts";
+import { codeOf, equal } from "../assert.ts";
 import type { Case } from "../fixture.ts";
 import { reliableTopic } from "./reliable-topic.ts";
 
@@ -41,10 +41,11 @@ export const taskCases: Case[] = [
       const { subscribe, send } = await reliableTopic(context, "checkpoint");
       const first = await subscribe("exclusive");
       await send("job");
-      await first.run((_, { checkpoint }) => checkpoint({ step: 3 }).then(() => Promise.reject(new Error("later"))), {
-        limit: 1,
-        retries: 0,
-      });
+      const failing = first.run(
+        (_, { checkpoint }) => checkpoint({ step: 3 }).then(() => Promise.reject(new Error("later"))),
+        { retries: 0 },
+      );
+      equal(await codeOf(failing), "HANDLER_FAILED");
       await first.close();
       const [redelivered] = await take(await subscribe("exclusive"), 1);
       equal([redelivered?.checkpoint?.json(), context.untraced(redelivered?.attributes)], [{ step: 3 }, {}]);

@@ -86,7 +86,11 @@ describe("a current broker", () => {
   }
 
   scenario("is checked without an additional round trip", async (sim) => {
-    const { danube } = await start(sim);
+    const { cluster, danube } = await start(sim);
+    // On a reliable topic, the first producer would also check the cursors.
+    await sim.spawn().connectAdmin().topics.delete(topic);
+    await cluster.createTopic(topic, { dispatch: "non-reliable" });
+    await sim.sleep(1_000);
     const first = await roundTrips(sim, danube);
     await sim.sleep(2_000);
     // The first one also opens the connection.

@@ -160,6 +160,34 @@ describe("without a destination", () => {
     await expect(running).rejects.toMatchObject({ code: "HANDLER_FAILED" });
   });
 
+  scenario("the attempts of short runs are counted anew after a rejection", async (sim) => {
+    const { app, danube, publish } = await start(sim);
+    const payments = await danube.subscribe(options);
+    await publish("bad");
+    let attempts = 0;
+    const handler = () => app.sleep(1_000).then(() => ++attempts && fail());
+    for (const total of [2, 4]) {
+      await expect(payments.run(handler, { retries: 1, forMs: 1_500 })).rejects.toMatchObject({
+        code: "HANDLER_FAILED",
+      });
+      expect(attempts).toBe(total);
+    }
+  });
+
+  scenario("run continues if a seek has discarded the message meanwhile", async (sim) => {
+    const { cluster, admin, worker, publish } = await start(sim, {}, { faults: "0.23" });
+    const service = await worker({}, { retries: 0 });
+    await sim.sleep(15_000);
+    cluster.fault({ rpc: "GetSubscriptionFailurePolicy", delayMs: 2_800 });
+    await publish("a-bad");
+    await sim.sleep(100);
+    await admin.subscriptions.seek(topic, "service", "next");
+    await sim.sleep(5_000);
+    await publish("a2");
+    await sim.sleep(1_000);
+    expect([service.outcome, service.handled]).toEqual([undefined, ["a2"]]);
+  });
+
   scenario("a non-reliable message is dropped and reported, even the first", async (sim) => {
     const { worker, publish } = await start(sim, { dispatch: "non-reliable" });
     const service = await worker({}, { retries: 0 });

@@ -202,6 +202,26 @@ scenario.each([
   expect(signals.map(({ aborted }) => aborted)).toEqual([isAborted]);
 });
 
+scenario("a task is canceled in both replicas after a rewind has given it to the other one", async (sim) => {
+  const { danube, options, seek } = await start(sim, "shared", 0);
+  const signals: AbortSignal[] = [];
+  async function replica(rttMs: number) {
+    const app = sim.spawn({ rttMs });
+    void (await app.connect().subscribe(options)).run(
+      (_, { signal }) => signals.push(signal) && app.sleep(60_000, signal),
+    );
+  }
+  await replica(400);
+  await (await danube.createProducer({ topic })).send("job", { task: "export" });
+  await sim.sleep(3_000);
+  await seek("beginning");
+  await replica(2);
+  await sim.sleep(10_000);
+  await danube.cancel({ topics: [topic], task: "export" });
+  await sim.sleep(8_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
+});
+
 scenario("a paused replica finishes its job, and its checkpoints succeed", async (sim) => {
   const { app, danube, admin, options, seek } = await start(sim);
   const outcomes: string[] = [];

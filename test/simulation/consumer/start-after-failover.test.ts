@@ -127,11 +127,12 @@ scenario.each([0, 1_050, 1_150, 1_250, 1_350, 1_450])("a first send after %i ms 
 });
 
 scenario("a listed subscription is created although a longer name begins like it", async (sim) => {
-  const { admin, consume, produce, failOver } = await start(sim, 7);
+  const { cluster, consume, produce, failOver } = await start(sim, 7);
   await (await consume({ subscription: "audit/eu" })).orders.close();
   await failOver();
+  const earlier = cluster.calls("Subscribe");
   await produce({ subscriptions: [audit] });
-  expect(await admin.subscriptions.explain(topic, "audit")).not.toMatchObject([{ status: "subscription_not_found" }]);
+  expect(cluster.calls("Subscribe") - earlier).toBe(1);
 });
 
 describe("if the broker hides the end of the log", () => {
@@ -233,7 +234,9 @@ describe("the cost of a healthy start", () => {
     await danube.createProducer({ topic, subscriptions: [billing] });
     cluster.fault({ rpc, delayMs: 600_000 });
     const client = sim.spawn().connect({ createTimeoutMs: 2_000 });
+    const startedAt = sim.now();
     await client.createProducer({ topic });
+    expect(sim.now() - startedAt).toBeLessThan(1_500);
     await client.createProducer(
       sim.spawn().modules.defineTopic({ topic, subscriptions: [billing], create: false }).producer,
     );
