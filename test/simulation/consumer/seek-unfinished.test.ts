@@ -217,6 +217,7 @@ scenario("a task is canceled in both replicas after a rewind has given it to the
   await seek("beginning");
   await replica(2);
   await sim.sleep(10_000);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([false, false]);
   await danube.cancel({ topics: [topic], task: "export" });
   await sim.sleep(8_000);
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
