@@ -3,6 +3,7 @@ import {
   explainConsumerStall,
   getSubscriptionDispatchConfig,
   getSubscriptionFailurePolicy,
+  listSubscriptions,
   setSubscriptionDispatchConfig,
   setSubscriptionFailurePolicy,
 } from "../../gen/danube_admin/danube_admin_wire.ts";
@@ -12,7 +13,7 @@ import { ownerInvokerOf } from "../admin/owner-invoker.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { createOptionalInvoker, refusalsOf } from "../cluster/operations/optional-admin.ts";
 import { optionalTimeoutMs } from "../cluster/operations/optional-query.ts";
-import { type BrokerDiagnosis, toDiagnosis } from "../cluster/operations/topic-admin.ts";
+import { type BrokerDiagnosis, listedNameOf, toDiagnosis } from "../cluster/operations/topic-admin.ts";
 import { type CursorCalls, createCursorCalls } from "../provisioning/cursors/cursor-calls.ts";
 import type { RpcMethod } from "../wire/rpc.ts";
 import type { ResolvedSubscribeOptions } from "./options.ts";
@@ -85,6 +86,12 @@ export class SubscriptionAdmin {
       (response) => toDiagnosis(response, this.#options.subscription),
       () => undefined,
     );
+  }
+
+  /** Whether the owner lists the subscription, as it does any that exists. Rejects if the call fails. */
+  async isListed(topic: string, signal: AbortSignal): Promise<boolean> {
+    const { subscriptions } = await this.#call(topic, listSubscriptions, { name: topic }, signal);
+    return subscriptions.includes(listedNameOf(this.#options.subscription));
   }
 
   cursorCalls(topic: string, signal: AbortSignal): CursorCalls {

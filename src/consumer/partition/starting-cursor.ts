@@ -19,10 +19,11 @@ export async function repairStartingCursor(
   const { signal, end: endLimit } = timeLimit(createTimeoutMs / 2, parentSignal);
   const calls = admin.cursorCalls(topicName, signal);
 
-  /** On a healthy topic, the first call settles this. */
+  /** On a healthy topic, the first call settles this, and for a new subscription the second. */
   async function mayBeAhead(): Promise<boolean> {
     return (
       !(await awaitOptional(calls.isLoaded(subscription), optionalTimeoutMs(createTimeoutMs), signal)) &&
+      (await admin.isListed(topicName, signal)) &&
       (await isCaughtUp(calls, subscription)) &&
       (await session.resolveDispatch(signal, owner.target)) !== "non-reliable"
     );

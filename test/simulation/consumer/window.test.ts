@@ -329,8 +329,8 @@ scenario("idle, light and non-reliable subscriptions make no calls for the windo
   await publish(cluster, 20);
   await publish(cluster, 200, "click", "/default/clicks");
   await sim.sleep(60_000);
-  // Each of the two reliable consumers makes one stall check, and each new subscription one check of its cursor.
-  expect([...countCalls(cluster), cluster.calls("ExplainConsumerStall")]).toEqual([0, 0, 2 + 2]);
+  // Each of the two reliable consumers makes one stall check.
+  expect([...countCalls(cluster), cluster.calls("ExplainConsumerStall")]).toEqual([0, 0, 2]);
 });
 
 scenario("a consumer whose window suffices makes no further calls", async (sim) => {
@@ -340,8 +340,7 @@ scenario("a consumer whose window suffices makes no further calls", async (sim) 
     await publish(cluster, 2);
     await sim.sleep(1_000);
   }
-  // The new subscription has also had its cursor checked.
-  expect([...countCalls(cluster), cluster.calls("ExplainConsumerStall")]).toEqual([1, 1, 1 + 1]);
+  expect([...countCalls(cluster), cluster.calls("ExplainConsumerStall")]).toEqual([1, 1, 1]);
 });
 
 scenario("the window survives a move, and returns after the topic has been replaced", async (sim) => {
