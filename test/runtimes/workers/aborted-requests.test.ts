@@ -95,7 +95,7 @@ describe("requesters", () => {
       expect(await request("requestAndLeak")).toBe("3");
       return request("warnings");
     };
-    await expect.poll(leak, pollOptions).toEqual([expect.stringMatching(/^NOT_CLOSED: .*orders.*await using/)]);
+    await expect.poll(leak, pollOptions).toEqual([expect.stringMatching(/^NOT_CLOSED: .*orders.*Durable Object/)]);
   });
 
   test("does not warn of requesters that are closed, in use, or kept by Durable Objects", async () => {
