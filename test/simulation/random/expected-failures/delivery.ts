@@ -37,4 +37,16 @@ export const deliveryFailures: Readonly<Record<string, Matcher>> = {
       .map(({ id }) => sendsById.get(id)?.key);
     return backlog.includes(send.id) && blockers.every((id) => !servedKeys.includes(sendsById.get(id)?.key));
   },
+
+  /** The same happens to an active failover replica. The broker promotes no other one while that connection lasts. */
+  "vanished-replica-stays-active": ({ kind, subscription, send }, { services, history, storedById }) => {
+    const service = services.find((entry) => entry.subscription === subscription);
+    const partition = storedById.get(send?.id ?? "")?.[0]?.topic;
+    return (
+      kind === "message lost" &&
+      service?.spec.type === "failover" &&
+      !history.consumedAt.has(`${subscription} ${send?.id}`) &&
+      service.processes.some((process) => hasVanished(process, partition, history))
+    );
+  },
 };
