@@ -54,3 +54,9 @@ export function findLetterTopics(danube: Danube, topic: string, signal?: AbortSi
     return found;
   });
 }
+
+/** Like `findLetterTopics`, but returns the names that brokers use, which are those of the partitions. */
+export async function findLetterLogs(danube: Danube, topic: string, signal?: AbortSignal): Promise<string[]> {
+  const topics = await findLetterTopics(danube, topic, signal);
+  return topics.flatMap(({ topic, partitions }) => brokerTopicNames(topic, partitions));
+}

@@ -1,10 +1,9 @@
 import { explainConsumerStall } from "../../../gen/danube_admin/danube_admin_wire.ts";
 import type { Danube } from "../../client/danube.ts";
 import { internalsOf } from "../../client/internals.ts";
-import { findLetterTopics } from "../../client/replay-topics.ts";
+import { findLetterLogs } from "../../client/replay-topics.ts";
 import { queryOwner } from "../../cluster/operations/admin-query.ts";
 import { optionalTimeoutMs } from "../../cluster/operations/optional-query.ts";
-import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { deadLetterSubscription as subscription } from "../../consumer/dead-letters/letter-topic.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 
@@ -15,7 +14,7 @@ const feature = { name: "reading a backlog", alternative: "the replay waits for 
  * so any failure to ask them counts as `false`.
  */
 export async function isKnownEmpty(danube: Danube, topic: string, signal: AbortSignal): Promise<boolean> {
-  const topics = await findLetterTopics(danube, topic, signal);
+  const names = await findLetterLogs(danube, topic, signal);
   const { cluster } = internalsOf(danube).currentScope();
   const limit = timeLimit(optionalTimeoutMs(), signal);
   const isCaughtUp = (name: string): Promise<boolean> =>
@@ -25,6 +24,5 @@ export async function isKnownEmpty(danube: Danube, topic: string, signal: AbortS
       ({ status }) => status === "caught_up",
       () => false,
     );
-  const names = topics.flatMap(({ topic, partitions }) => brokerTopicNames(topic, partitions));
   return (await Promise.all(names.map(isCaughtUp)).finally(limit.end)).every(Boolean);
 }

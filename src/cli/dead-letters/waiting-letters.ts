@@ -2,9 +2,8 @@
 
 import type { Admin, PeekedMessage } from "../../admin/admin.ts";
 import type { Danube } from "../../client/danube.ts";
-import { findLetterTopics } from "../../client/replay-topics.ts";
+import { findLetterLogs } from "../../client/replay-topics.ts";
 import { withoutPartition } from "../../cluster/names/topic-name.ts";
-import { brokerTopicNames } from "../../cluster/topics/partition-layout.ts";
 import { deadLetterSubscription, hasIntentSuffix } from "../../consumer/dead-letters/letter-topic.ts";
 import { noDeadLettersError } from "../../replay/republisher.ts";
 import { deadLetterAttribute } from "../../wire/attributes.ts";
@@ -41,8 +40,7 @@ export async function readBacklogs(
   topic: string,
   signal?: AbortSignal,
 ): Promise<Backlog[]> {
-  const topics = await findLetterTopics(danube, topic, signal);
-  const names = topics.flatMap(({ topic, partitions }) => brokerTopicNames(topic, partitions));
+  const names = await findLetterLogs(danube, topic, signal);
   return Promise.all(names.map(async (name) => ({ name, letters: await readBacklog(admin, name) })));
 }
 

@@ -6,15 +6,13 @@ import { now } from "../../lib/time.ts";
 import { timeLimit } from "../../lib/timeout.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
 import { hasLostLog } from "../setup/cursor-repair.ts";
-import { type PreparedOwner, prepareOwner } from "../setup/new-owner.ts";
+import { maxLoadMs, type PreparedOwner, prepareOwner } from "../setup/new-owner.ts";
 import { FailoverHold, type HeldSender } from "./failover-hold.ts";
 
 export type HoldOptions = Pick<ResolvedProducerOptions, "failoverHoldMs" | "subscriptions" | "admin">;
 
 /** The least time that consumers get to follow a move. The producer may have seen only its end. */
 const minConsumerWaitMs = 750;
-/** Covers the election of a leader, during which a Subscribe cannot complete. */
-const maxLoadMs = 10_000;
 /**
  * The messages that may overtake the loading if nothing shows that the owner is new. It is a part of a broker's cache of
  * 1,024 messages, which leaves room for other producers.

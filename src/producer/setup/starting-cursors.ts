@@ -21,13 +21,14 @@ import { ensureSubscriptions } from "../../provisioning/ensure-subscriptions.ts"
 import { selectSubscriptions } from "../../provisioning/load-subscriptions.ts";
 import { findStoredType } from "../../provisioning/stored-type.ts";
 import type { ResolvedProducerOptions } from "../options.ts";
+import { filterAsync } from "./cursor-proofs.ts";
+import { maxLoadMs } from "./new-owner.ts";
 
 /** The number of subscriptions that a starting producer asks about. If all of them are loaded, it suspects no others. */
 const maxProbes = 16;
 /** Producers that start together make their first sends well within this time. */
 const firstSendWaitMs = 1_000;
 const pollMs = 50;
-const maxLoadMs = 10_000;
 
 /** What a setup has found out about the subscriptions of a topic or partition while it created the producer. */
 interface Findings {
@@ -51,9 +52,9 @@ export async function noteSuspects(
   // Without the list, only the `admin` option can find out more.
   const existing = loadable.filter((name) => stored?.includes(name) ?? admin !== undefined);
   const others = existing.filter((name) => !loaded.some((known) => listedNameOf(known) === name));
-  const answers = await Promise.all(others.slice(0, maxProbes).map((name) => calls.isLoaded(name).catch(() => {})));
-  if (!answers.includes(false)) {
-    const areAllLoaded = stored && loadable.length === names.length && others.every((_, i) => answers[i]);
+  const loadStates = await Promise.all(others.slice(0, maxProbes).map((name) => calls.isLoaded(name).catch(() => {})));
+  if (!loadStates.includes(false)) {
+    const areAllLoaded = stored && loadable.length === names.length && others.every((_, i) => loadStates[i]);
     if (areAllLoaded && kind === "first") {
       arrival.loaded ??= "all";
     }
@@ -63,23 +64,28 @@ export async function noteSuspects(
   if (!exported) {
     return;
   }
-  const suspects = others.filter((_, i) => !answers[i]);
-  arrival.suspects = suspects;
+  arrival.suspects = others.filter((_, i) => !loadStates[i]);
+  // A consumer does not check the cursor of a loaded subscription. A recent export, however, is that of a handover.
+  if (failoverHoldMs > 0 && !isRecent(exported)) {
+    await postponeListedSuspects(cluster, arrival, options, signal);
+  }
+}
 
-  /** A missing subscription cannot wait, because other producers may send first. */
-  async function mayPostpone(name: string): Promise<boolean> {
+async function postponeListedSuspects(
+  cluster: Cluster,
+  arrival: Arrival,
+  options: ResolvedProducerOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { owner, suspects = [] } = arrival;
+  const listed = suspects.filter((name) => options.subscriptions?.some((spec) => spec.name === name));
+  // A missing subscription cannot wait, because other producers may send first.
+  const existing = await filterAsync(listed, async (name) => {
     const type = await findStoredType(cluster, owner, name, { timeoutMs: optionalTimeoutMs(), signal });
     return type !== undefined && type !== "missing";
-  }
-
-  // A consumer does not check the cursor of a loaded subscription. A recent export, however, is that of a handover.
-  const candidates =
-    failoverHoldMs > 0 && !isRecent(exported)
-      ? suspects.filter((name) => listed.some((spec) => spec.name === name))
-      : [];
-  const verdicts = await Promise.all(candidates.map(mayPostpone));
-  if (verdicts.includes(true)) {
-    arrival.postponed = candidates.filter((_, i) => verdicts[i]);
+  });
+  if (existing.length > 0) {
+    arrival.postponed = existing;
     cluster.brokers.keepOpenUntil(loadUnlessSending(cluster, arrival, options));
   }
 }

@@ -32,6 +32,7 @@ async function findCut(calls: CursorCalls): Promise<number | undefined> {
   }
   const { end, isEndAssumed } = exported;
   // After a restart, a hidden end can be far past the export, and a seek would repeat everything in between.
+  // One slow response proves nothing, so the peek gets a second attempt.
   const isAtMostEnd = async () => (await calls.isPastEnd(end)) || calls.isPastEnd(end);
   return !isEndAssumed || ((await isAtMostEnd()) && !(await calls.isPastEnd(end - 1))) ? end : undefined;
 }

@@ -160,7 +160,7 @@ describe("without a destination", () => {
     await expect(running).rejects.toMatchObject({ code: "HANDLER_FAILED" });
   });
 
-  scenario("the attempts of short runs are counted anew after a rejection", async (sim) => {
+  scenario("the attempt count of short runs is reset after a rejection", async (sim) => {
     const { app, danube, publish } = await start(sim);
     const payments = await danube.subscribe(options);
     await publish("bad");
